@@ -31,7 +31,7 @@ _CHECK_NAME = re.compile(
 _OBJECTION_NAME = re.compile(
     r"objection|reason_|_reason|(\b|_)fault|complaint|why_not|^(_?other_|obstacle$|conflict$)"
 )
-_OBJECTION_TYPE = re.compile(r"\b(Verdict|Refuse|MachineFinding|LeftAlone)\b")
+_OBJECTION_TYPE = re.compile(r"\b(Verdict|RefuseVerdict|MachineFinding|LeftAlone)\b")
 
 
 @dataclass(eq=False)

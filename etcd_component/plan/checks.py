@@ -1,7 +1,7 @@
 """The list of all checks of an update. Preview, update and preflight all run it.
 
-A check is a pure function from a plan to its `Problem`s. If it needs an answer from the machines,
-it reads `StackPlan.observed`, which `observe` has filled before the check's stage.
+A check is a pure function from a plan to its `PlanProblem`s. If it needs an answer from the
+machines, it reads `StackPlan.observed`, which `observe` has filled before the check's stage.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -34,12 +34,12 @@ from etcd_component.plan.machines import (
 from etcd_component.plan.members import deletions, learners, lost_voters, moves, removals
 from etcd_component.plan.patroni import demotions, known_members, visible_learners
 from etcd_component.plan.pki import ca_rotation, cipher_suites, revocations, wrong_clock
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.restore import fence_warnings, restore_refusals
 from etcd_component.plan.settings import etcd_bugs, preferred_leaders, versions, zones
 from etcd_component.plan.types import ClusterPlan, StackPlan
 
-Check = Callable[[StackPlan], Iterable[Problem]]
+Check = Callable[[StackPlan], Iterable[PlanProblem]]
 
 
 class CheckStage(Enum):
@@ -115,7 +115,7 @@ PREFLIGHT: Final = tuple(
 """`etcd-cluster preflight` runs these stages, and then the agent's checks on each machine."""
 
 
-def _each_cluster(check: Callable[[ClusterPlan], Iterable[Problem]]) -> Check:
+def _each_cluster(check: Callable[[ClusterPlan], Iterable[PlanProblem]]) -> Check:
     return lambda stack: (problem for plan in stack.clusters for problem in check(plan))
 
 
@@ -207,7 +207,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
 
 def run_stages(plan: StackPlan, *stages: CheckStage) -> StackPlan:
     """Run the stages until one refuses, and return the plan with its refusals and warnings."""
-    found: list[Problem] = []
+    found: list[PlanProblem] = []
     for stage in stages:
         found += (problem for check in CHECKS[stage] for problem in check(plan))
         if not all(each.is_warning for each in found):

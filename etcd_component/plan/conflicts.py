@@ -10,13 +10,13 @@ from dataclasses import replace
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UNDO, Edit, Remedy
 from etcd_component.plan import operations, undo_advice
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, OperationRequest
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 
 
-def refuse_conflicts(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_conflicts(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse each operation that must wait for another one."""
     situation = plan.previous.situation
     for request in operations.find_reverted(plan):
@@ -44,7 +44,7 @@ def refuse_conflicts(plan: ClusterPlan) -> Iterator[Problem]:
 
 def _refuse_requests(
     plan: ClusterPlan, situation: Situation, asked: Iterable[OperationRequest]
-) -> Iterator[Problem]:
+) -> Iterator[PlanProblem]:
     update = [each.operation for each in plan.operations]
     for request in asked:
         decision = table.decide(situation, request.operation, update)
@@ -52,20 +52,24 @@ def _refuse_requests(
             yield _refusal(plan, request, decision)
 
 
-def _refusal(plan: ClusterPlan, request: OperationRequest, decision: table.Decision) -> Problem:
+def _refusal(
+    plan: ClusterPlan, request: OperationRequest, decision: table.OperationDecision
+) -> PlanProblem:
     """Return the refusal of a request, with advice that undoes no other edit."""
     undo = undo_advice.build_step(plan, request)
     ways = tuple(way.with_step(UNDO, undo) for way in decision.ways)
-    return Problem.from_finding(plan.place, replace(decision, ways=ways).finding(request.denial))
+    return PlanProblem.from_finding(
+        plan.place, replace(decision, ways=ways).finding(request.denial)
+    )
 
 
-def refuse_during_adoption(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_during_adoption(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse conflicts early during an adoption, where the advice of later checks is wrong."""
     if plan.adopting:
         yield from refuse_conflicts(plan)
 
 
-def refuse_while_ca_is_expired(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_while_ca_is_expired(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse the operations that must wait for a valid CA, in one message for all edits."""
     expired = plan.pki.expired_ca
     if expired is None:
@@ -85,12 +89,12 @@ def refuse_while_ca_is_expired(plan: ClusterPlan) -> Iterator[Problem]:
             edit=Edit("etcd_version", running.version),
             version=running.version,
         )
-        yield Problem(plan.place, text, decision.append_rule(keep))
+        yield PlanProblem(plan.place, text, decision.append_rule(keep))
         return
     for operation in _operations_needing_etcd(plan):
         if (decision := table.decide(situation, operation, recovery)).is_refused:
             denial = Coded("ca-expired", "its CA has expired,")
-            yield Problem.from_finding(plan.place, decision.finding(denial))
+            yield PlanProblem.from_finding(plan.place, decision.finding(denial))
             return
 
 

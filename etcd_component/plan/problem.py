@@ -1,4 +1,4 @@
-"""`Problem`, with which every check of an update reports its refusals and warnings."""
+"""`PlanProblem`, with which every check of an update reports its refusals and warnings."""
 
 from dataclasses import KW_ONLY, dataclass
 from typing import Self
@@ -12,7 +12,7 @@ from etcd_component.shared.machine.finding import MachineFinding
 
 
 @dataclass(frozen=True, slots=True)
-class Problem:
+class PlanProblem:
     """A refusal or a warning of a check. All fields are printed, so none may hold a secret."""
 
     place: str

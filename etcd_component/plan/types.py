@@ -16,7 +16,7 @@ from etcd_component.plan.delivery.types import Deferral, DeliveryPlan
 from etcd_component.plan.observations import Observations
 from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.pki.types import PkiPlan, TrustChange
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.run_context import RunContext
 from etcd_component.plan.settings.types import BackupFirstPlan, SettingsPlan, TimersPlan, ZonesPlan
 from etcd_component.shared.members.configuration import hides_client_url
@@ -416,9 +416,9 @@ class StackPlan:
     clusters: tuple[ClusterPlan, ...]
     run: RunContext = field(default_factory=RunContext)
     observed: Observations = field(default_factory=Observations, repr=False)
-    refusals: tuple[Problem, ...] = ()
+    refusals: tuple[PlanProblem, ...] = ()
     """The refusals of the stages that `checks.run_stages` has run. It sets `warnings` too."""
-    warnings: tuple[Problem, ...] = ()
+    warnings: tuple[PlanProblem, ...] = ()
 
     def cluster(self, name: str) -> ClusterPlan:
         """Return the plan of a cluster that the configuration declares."""

@@ -14,7 +14,7 @@ from etcd_component.status.findings.machines.local_clock import LOCAL_CLOCK
 from etcd_component.status.findings.members.health import NOT_HEALTHY
 from etcd_component.status.findings.members.no_answer import NOT_INSPECTED, SSH_LIMIT
 from etcd_component.status.output.repeats import without_repeats
-from etcd_component.status.results import Finding, Report
+from etcd_component.status.results import Report, StatusFinding
 
 _MAX_FINDINGS = 12
 
@@ -48,7 +48,7 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[Message]:
             yield Message(text, code="refusal", rank=rank)
 
 
-def _drift_warning(report: Report, plan: ClusterPlan, findings: Sequence[Finding]) -> Message:
+def _drift_warning(report: Report, plan: ClusterPlan, findings: Sequence[StatusFinding]) -> Message:
     if all(finding.type is NOT_INSPECTED for finding in findings):
         verdict = "was not fully checked for drift"
         if not any(row.ssh_failure for row in report.rows):
@@ -75,7 +75,7 @@ def _drift_warning(report: Report, plan: ClusterPlan, findings: Sequence[Finding
     )
 
 
-def _explains_outage(finding: Finding) -> bool:
+def _explains_outage(finding: StatusFinding) -> bool:
     return Trait.OUTAGE in finding.type.traits or finding.member in finding.explains
 
 
@@ -85,7 +85,7 @@ def _notes_on_updates(report: Report) -> Iterator[str]:
             yield replace(notes[0], member=", ".join(each.member for each in notes)).line
 
 
-def _is_drift(finding: Finding, *, reached: bool) -> bool:
+def _is_drift(finding: StatusFinding, *, reached: bool) -> bool:
     if finding.note or Trait.NOT_IN_PREVIEW in finding.type.traits:
         return False
     return reached or Trait.NEEDS_CONNECTION not in finding.type.traits

@@ -21,7 +21,7 @@ from etcd_component.shared.members import version as decide
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from etcd_component.shared.space import defrag, quota
 from etcd_component.status.results import Report, Row
 
@@ -47,7 +47,7 @@ def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:
     for lost in [row for row in rows if row.name in names_of(plan.lost)]:
         rows.remove(lost)
         verdict = leaving.decide_remove_lost(lost.observed, _members(rows))
-        if isinstance(verdict, Refuse):
+        if isinstance(verdict, RefuseVerdict):
             yield f"{lost.name} could not be removed: {verdict.reason}"
             return
     # A node checks a new version before the rejoins, but waits for members that are starting.
@@ -199,7 +199,7 @@ def _check_restarts(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> I
         if isinstance(verdict, gate.LacksSpace):
             yield Text("no member restarts while {reason}", reason=verdict.reason)
             return
-        if isinstance(verdict, Refuse):
+        if isinstance(verdict, RefuseVerdict):
             blocked.setdefault(_describe_unhealthy(rows) or verdict.reason, []).append(row.name)
     for fault, names in blocked.items():
         yield fault + f", so {join_words(names)} would not restart"
@@ -275,7 +275,9 @@ def _check_removals(rows: Sequence[Row], plan: ClusterPlan) -> Iterator[str]:
     voters |= {each.name: each for each in _members(rows) if each.is_voter}
     for name in names_of(plan.leaving):
         own = voters.pop(name, None)
-        if own and isinstance(verdict := leaving.decide_leave(own, [*voters.values()]), Refuse):
+        if own and isinstance(
+            verdict := leaving.decide_leave(own, [*voters.values()]), RefuseVerdict
+        ):
             yield f"{name} could not leave: {verdict.reason}"
             return
 

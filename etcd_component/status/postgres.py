@@ -13,7 +13,13 @@ from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.status.findings.finders import FinderStage, find
 from etcd_component.status.findings.postgres import leaders
 from etcd_component.status.findings.postgres.view import PostgresView
-from etcd_component.status.results import Finding, Observation, PostgresReport, Report, ScopeRow
+from etcd_component.status.results import (
+    Observation,
+    PostgresReport,
+    Report,
+    ScopeRow,
+    StatusFinding,
+)
 
 
 def with_postgres(
@@ -70,7 +76,7 @@ def _add_scope_findings(row: ScopeRow, view: PostgresView) -> ScopeRow:
     return replace(row, findings=tuple(found), has_primary=has_primary)
 
 
-def _unused_prefix_findings(view: PostgresView) -> Iterator[Finding]:
+def _unused_prefix_findings(view: PostgresView) -> Iterator[StatusFinding]:
     if view.reading.error or view.reading.is_stale:
         return
     for prefix in sorted({*view.etcd.cluster.patroni_clients.values()}):

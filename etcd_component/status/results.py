@@ -56,7 +56,7 @@ RUN_UPDATE = Remedy("", up=UP)
 
 
 @dataclass(frozen=True, slots=True)
-class Finding:
+class StatusFinding:
     """A health problem, or drift from the stack."""
 
     type: FindingType
@@ -210,9 +210,11 @@ class Row:
 
     def repair_finding(
         self, type_: FindingType, message: str, diff: tuple[str, ...] = ()
-    ) -> Finding:
+    ) -> StatusFinding:
         """Return a finding about this member that `etcd_repair` fixes."""
-        return Finding(type_, message, Remedy("", repair=self.next_repair, up=UP), self.name, diff)
+        return StatusFinding(
+            type_, message, Remedy("", repair=self.next_repair, up=UP), self.name, diff
+        )
 
     @property
     def next_repair(self) -> Edit:
@@ -233,7 +235,7 @@ class Row:
 
     def rejoin_finding(
         self, type_: FindingType, problem: str, effect: str, kept: str = COPY_IS_KEPT
-    ) -> Finding:
+    ) -> StatusFinding:
         """Return a finding about this member that `etcd_rejoin` fixes.
 
         `effect` completes the sentence "raise etcd_rejoin to ...". `kept` says what happens to the
@@ -244,7 +246,7 @@ class Row:
         remedy = Remedy(
             "raise {etcd_rejoin} to {effect}", effect=effect, rejoin=self.next_rejoin, up=UP
         )
-        return Finding(type_, problem, remedy, self.name)
+        return StatusFinding(type_, problem, remedy, self.name)
 
     @property
     def start_machine(self) -> Manual:
@@ -352,7 +354,7 @@ class ClusterView:
     sides: tuple[Side, ...] = ()
     """The two or more sides of a split brain; empty for an intact cluster."""
     situation: Situation = Situation()  # noqa: RUF009 - it is frozen
-    findings: tuple[Finding, ...] = ()
+    findings: tuple[StatusFinding, ...] = ()
     """The findings of the earlier stages that no filter has hidden."""
 
     @property
@@ -385,7 +387,7 @@ class ScopeRow:
     clients: tuple[str, ...]
     has_primary: bool | None = None
     """Whether it has a working leader; None if the keys cannot tell whether a primary runs."""
-    findings: tuple[Finding, ...] = ()
+    findings: tuple[StatusFinding, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -394,7 +396,7 @@ class PostgresReport:
 
     reading: ScopesReading
     rows: tuple[ScopeRow, ...]
-    findings: tuple[Finding, ...]
+    findings: tuple[StatusFinding, ...]
 
     @property
     def has_problems(self) -> bool:
@@ -402,7 +404,7 @@ class PostgresReport:
         return any(not each.note for each in self.findings)
 
     @property
-    def first(self) -> Finding | None:
+    def first(self) -> StatusFinding | None:
         """The problem to fix first; None if there is none, or if the fix for etcd solves it."""
         return next((each for each in self.findings[:1] if each.own_steps and not each.note), None)
 
@@ -450,7 +452,7 @@ class ClientsReport:
     """What is known about the files of a cluster's clients, the most urgent findings first."""
 
     rows: tuple[ServerRow, ...]
-    findings: tuple[Finding, ...]
+    findings: tuple[StatusFinding, ...]
     """The findings. Their `member` is the name of a client."""
 
     @property
@@ -472,7 +474,7 @@ class Report:
     cluster_version: str
     leader: str
     alarms: tuple[str, ...]
-    findings: tuple[Finding, ...]
+    findings: tuple[StatusFinding, ...]
     backups: tuple[BackupFacts, ...] = ()
     """The newest backup of each target, as far as the inspected nodes know."""
     raised: tuple[Alarm, ...] = ()

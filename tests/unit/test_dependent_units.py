@@ -24,7 +24,7 @@ from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review.reporter import Reporter
 from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, NodeAdoption
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.machine.finding import MachineFinding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
 from etcd_component.status.analysis import analyze
 from etcd_component.status.output.formats import as_text
 from tests.support.instructions.dependents import patroni
@@ -59,8 +59,8 @@ def test_no_module_stops_or_restarts_etcd_together_with_its_dependents():
     ("listing", "has_joined", "kind"),
     [
         ("ConflictedBy", False, MachineFinding),
-        ("ConflictedBy", True, Remark),
-        ("BoundBy", False, Remark),
+        ("ConflictedBy", True, MachineWarning),
+        ("BoundBy", False, MachineWarning),
     ],
 )
 def test_the_preflight_refuses_only_a_new_member_in_conflict(machine, listing, has_joined, kind):

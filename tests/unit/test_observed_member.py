@@ -9,7 +9,7 @@ import etcd_component
 from etcd_component.etcd_api.members import Member, MemberStatus
 from etcd_component.shared.members import gate, leaving, version
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from etcd_component.shared.protocol.space import decode_member, encode_member
 from etcd_component.shared.space import defrag
 from tests.unit.helpers.source_code import parsed, walk
@@ -61,9 +61,9 @@ def test_members_that_were_not_queried_allow_nothing():
     assert gate.find_refusal(gate.View("etcd-1", own, own, others, alarms=()))
     assert gate.find_refusal(gate.View("etcd-1", own, own, alarms=()))
     assert gate.find_refusal(gate.View("etcd-1", ONE, ONE, (), alarms=()))
-    assert isinstance(gate.choose_healthy(others, own), Refuse)
-    assert isinstance(leaving.decide_leave(own, others), Refuse)
-    assert isinstance(leaving.decide_remove_lost(own, others), Refuse)
+    assert isinstance(gate.choose_healthy(others, own), RefuseVerdict)
+    assert isinstance(leaving.decide_leave(own, others), RefuseVerdict)
+    assert isinstance(leaving.decide_remove_lost(own, others), RefuseVerdict)
     assert version.survey_fault(version.Survey(others))
     assert defrag.objection([own, *others])
     assert defrag.choose_successor(others) is None

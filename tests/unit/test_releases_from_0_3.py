@@ -20,7 +20,7 @@ from etcd_component.plan.types import names_of
 from etcd_component.preview.changes.clients import notices
 from etcd_component.remote_agent import mock_run
 from etcd_component.shared.backups.manifest import Manifest
-from etcd_component.shared.operations.verdict import Proceed, Refuse
+from etcd_component.shared.operations.verdict import Proceed, RefuseVerdict
 from etcd_component.shared.protocol.defrag_settings import DefragSettings
 from etcd_component.state import formats as state_formats
 from etcd_component.state import last_update, results
@@ -139,7 +139,7 @@ def test_agent_accepts_the_recorded_deletions_without_the_guard(node, previous):
 
 @pytest.mark.parametrize("name", ["etcd-1-guard", "etcd-1-member", "etcd-1-node"])
 def test_its_guard_still_protects_the_member(node, name, previous):
-    assert isinstance(verdict_on_deletion(previous, name), Refuse)
+    assert isinstance(verdict_on_deletion(previous, name), RefuseVerdict)
 
 
 def test_node_files_and_manifest_are_read(node, previous, stored):

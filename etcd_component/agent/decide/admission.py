@@ -9,7 +9,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.shared.members.peer import parse_peers
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -31,12 +31,12 @@ class Admission(Enum):
     """Add the instance as a new member."""
 
 
-def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
+def decide_admission(seen: Observed, own: Member | None) -> Admission | RefuseVerdict:
     """Decide how the cluster admits the instance. `own` is its entry in the member list."""
     if own is not None and own.started:
         if seen.rejoin_is_requested:
             return Admission.REMOVE_FORMER
-        return Refuse(
+        return RefuseVerdict(
             Coded(
                 "member-data-lost",
                 "{name} has lost its data: {data} is empty, but it is member {id} of the cluster."
@@ -57,7 +57,7 @@ def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
     # etcd_repair restores files, but does not add members; an instance that has left may return.
     is_wanted = seen.is_new or seen.rejoin or seen.has_left or seen.was_reset
     if seen.repair and not is_wanted:
-        return Refuse(
+        return RefuseVerdict(
             Coded(
                 "repair-of-non-member",
                 "{name} is not a member of cluster {cluster} (any more), and {data} has no data."
@@ -84,12 +84,12 @@ def is_declared_corrupt(seen: Observed, own: Member | None) -> bool:
     return seen.rejoin_is_requested and was_member
 
 
-def decide_role(name: str, role: str, *, wants_learner: bool) -> RoleChange | Refuse:
+def decide_role(name: str, role: str, *, wants_learner: bool) -> RoleChange | RefuseVerdict:
     """Decide whether to promote a running member, whose role is voter, learner or unknown."""
     if not wants_learner:
         return RoleChange.NONE if role == VOTER else RoleChange.PROMOTE
     if role == VOTER:
-        return Refuse(
+        return RefuseVerdict(
             Coded(
                 "voter-demotion",
                 "{name} is a voter, and etcd cannot demote a voter to a learner; no changes were"

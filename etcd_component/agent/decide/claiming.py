@@ -13,7 +13,7 @@ from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import overlap
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
-from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse, Verdict
+from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, RefuseVerdict, Verdict
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator
@@ -62,11 +62,11 @@ def authorization(
     """
     if not owner:
         matches = instance in {"", held.name}
-        return Proceed() if matches else Refuse(_refusal(held, instance, owner))
+        return Proceed() if matches else RefuseVerdict(_refusal(held, instance, owner))
     if owner == held.owner and (instance or held.name) == held.name:
         return Proceed()
     if not removes:
-        return Refuse(_refusal(held, instance, owner))
+        return RefuseVerdict(_refusal(held, instance, owner))
     if may_finish and not held.name:
         return Proceed()
     return LeaveAlone(

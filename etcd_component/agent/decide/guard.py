@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Command, Edit, EditKind, Remedy
-from etcd_component.shared.operations.verdict import Proceed, Refuse
+from etcd_component.shared.operations.verdict import Proceed, RefuseVerdict
 
 
 @dataclass(frozen=True)
@@ -25,11 +25,11 @@ class Guarded:
     """Whether a running cluster has it as a started member, whatever its own files say."""
 
 
-def may_leave(seen: Guarded) -> Proceed | Refuse:
+def may_leave(seen: Guarded) -> Proceed | RefuseVerdict:
     """Decide whether the member may leave, or its stack may give it up."""
     if not (seen.is_member and seen.safeguard):
         return Proceed()
-    return Refuse(
+    return RefuseVerdict(
         Coded(
             "safeguard-set",
             "{name} is protected by {etcd_safeguard}. Nothing was removed. Set it to false and run"
@@ -41,13 +41,13 @@ def may_leave(seen: Guarded) -> Proceed | Refuse:
     )
 
 
-def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
+def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | RefuseVerdict:
     """Decide whether the instance may be uninstalled.
 
     `confirmed` says that a person has confirmed the uninstall on this machine.
     """
     if (seen.is_member or seen.is_listed) and seen.is_in_use and not confirmed:
-        return Refuse(
+        return RefuseVerdict(
             Coded(
                 "uninstall-of-member",
                 "{name} has not left its cluster, and the cluster is not being destroyed. Nothing"
@@ -65,13 +65,13 @@ def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
     return may_leave(seen)
 
 
-def may_go_alone(seen: Guarded) -> Proceed | Refuse:
+def may_go_alone(seen: Guarded) -> Proceed | RefuseVerdict:
     """Decide whether an instance may be uninstalled while the rest of its cluster stays."""
     # If the instance is still in use, Pulumi is only replacing this step. An uninstall would then
     # be refused by `may_uninstall`.
     if seen.is_in_use or not seen.is_listed:
         return Proceed()
-    return Refuse(
+    return RefuseVerdict(
         Coded(
             "partial-destroy-of-member",
             "{name} has not left its cluster, and this run does not destroy the whole cluster."

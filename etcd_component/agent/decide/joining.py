@@ -11,7 +11,7 @@ from etcd_component.advice.text import either
 from etcd_component.agent.decide.peer_reports import NOT_RUNNING
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.shared.members.peer import parse_peers
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -143,10 +143,10 @@ class Join:
     peer: Peer
 
 
-Decision = Union[Refuse, JoinStep, SetAside, Resume, Join]
+JoinDecision = Union[RefuseVerdict, JoinStep, SetAside, Resume, Join]
 
 
-def decide(seen: Observed) -> Decision:
+def decide(seen: Observed) -> JoinDecision:
     """Decide what an instance must do to become a running member."""
     if seen.holds_member and not seen.has_left:
         return JoinStep.DISCARD_BLANK if seen.is_blank else _decide_with_data(seen)
@@ -159,14 +159,14 @@ def decide(seen: Observed) -> Decision:
     if seen.split:
         # After its data was set aside for a rejoin, wait for the split brain to end: the other
         # members of its former side may be about to stop for their own rejoins.
-        return JoinStep.WAIT if seen.has_copy and seen.may_wait else Refuse(seen.split)
+        return JoinStep.WAIT if seen.has_copy and seen.may_wait else RefuseVerdict(seen.split)
     if seen.reports.formed:
         return Join(seen.reports.formed[0])
     # The founders may be starting now, if this instance was declared together with them.
     if not _may_bootstrap(seen) and seen.may_wait:
         return JoinStep.WAIT
     reason = _objection_to_bootstrap(seen, seen.reports)
-    return Refuse(reason) if reason else JoinStep.BOOTSTRAP
+    return RefuseVerdict(reason) if reason else JoinStep.BOOTSTRAP
 
 
 def _may_bootstrap(seen: Observed) -> bool:
@@ -175,7 +175,7 @@ def _may_bootstrap(seen: Observed) -> bool:
     return seen.is_founder and not knows_of_one
 
 
-def _decide_with_data(seen: Observed) -> Decision:
+def _decide_with_data(seen: Observed) -> JoinDecision:
     if seen.began_with_others and seen.objection is None:
         return JoinStep.ASK_FOUNDERS
     if seen.began_with_others and not seen.objection:
@@ -187,7 +187,7 @@ def _decide_with_data(seen: Observed) -> Decision:
         if seen.verdict:
             return SetAside(seen.verdict)
     if not is_known:
-        return Refuse(
+        return RefuseVerdict(
             Coded(
                 "unmanaged-member-data",
                 "{data} contains a member that etcd-node did not create; move its data away, or"

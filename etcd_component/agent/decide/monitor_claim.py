@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.codes import Coded
-from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse
+from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, RefuseVerdict
 
 if TYPE_CHECKING:
     from etcd_component.shared.operations.verdict import Verdict
@@ -30,13 +30,13 @@ def decide(
     """Decide what a command may do here. `owner` is its stack; empty if a person typed it."""
     if not owner:
         if removes and holding.there and not confirmed:
-            return Refuse(_describe_removal(holding, remove_data=remove_data))
+            return RefuseVerdict(_describe_removal(holding, remove_data=remove_data))
         return Proceed()
     if holding.owner == owner:
         return Proceed()
     whose = "the monitor of another stack" if holding.owner else "no claim of this stack"
     if not removes:
-        return Refuse(
+        return RefuseVerdict(
             Coded(
                 "monitor-not-owned",
                 "this machine holds {whose}; no changes were made. Run `pulumi up` with the stack"

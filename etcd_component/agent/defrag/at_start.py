@@ -50,7 +50,7 @@ def changes_nothing_else(paths: Paths, state: NodeState) -> bool:
     return not is_changing and state.started_with.rstrip() == start.start_inputs(paths)
 
 
-def _decision(state: NodeState) -> table.Decision:
+def _decision(state: NodeState) -> table.OperationDecision:
     """Decide on a restart, given the operations whose next step is this member's restart."""
     waits = {
         Operation.MOVE: state.is_moving,

@@ -17,7 +17,7 @@ from etcd_component.shared.io.output import Refusal, doing, say
 from etcd_component.shared.members.gate import decide as decide_gate
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from etcd_component.shared.space import defrag as decide
 
 if TYPE_CHECKING:
@@ -149,7 +149,7 @@ class Waiting:
         verdict = decide_gate(
             gate.observe_members(self._instance, self._session, self.down), Operation.DEFRAG
         )
-        if isinstance(verdict, Refuse):
+        if isinstance(verdict, RefuseVerdict):
             raise _NotNow(verdict.reason)
         self._candidates = {each.id for each in verdict.candidates}
         return members, seen

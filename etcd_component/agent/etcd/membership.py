@@ -16,7 +16,7 @@ from etcd_component.etcd_api.errors import (
     UnhealthyCluster,
     is_transient,
 )
-from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
+from etcd_component.shared.diagnosis.symptom import CauseScope, SymptomRefusal
 from etcd_component.shared.io.output import current_activity, doing, progress, refuse, refusing
 from etcd_component.shared.members import moving
 
@@ -108,7 +108,7 @@ def refuse_if_voters_absent(session: Session, instance: Instance, error: ApiErro
         if member.is_voter and session.client.probe(member.peer_url).kind != FORMED
     ]
     if absent:
-        raise Symptom(
+        raise SymptomRefusal(
             Text(
                 "{name}: etcd rejects membership changes: {error}. These voters do not answer:"
                 " {absent}",

@@ -28,7 +28,7 @@ from etcd_component.etcd_api.members import (
     parse_status,
     voter_urls,
 )
-from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.diagnosis.symptom import SymptomRefusal
 from etcd_component.shared.io.output import Refusal, doing, refuse, refusing
 
 if TYPE_CHECKING:
@@ -126,7 +126,7 @@ class Session:
                 else:
                     self._choice = list(urls)
                     return
-        raise Symptom(
+        raise SymptomRefusal(
             f"login as root failed on all members (tried: {' '.join(urls) or 'none'}; last error:"
             f" {last})",
             "Check the quorum with `etcd-node status` on the nodes",
@@ -241,7 +241,7 @@ class Session:
         leader = self.require_status().leader
         url = next((member.client_url for member in members if member.id == leader), "")
         if not url:
-            raise Symptom(
+            raise SymptomRefusal(
                 "the cluster has no leader now",
                 "Check `etcd-node status` on its nodes and run `pulumi up` again",
             )

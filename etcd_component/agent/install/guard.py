@@ -28,7 +28,7 @@ from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.operations.verdict import Proceed, Refuse
+from etcd_component.shared.operations.verdict import Proceed, RefuseVerdict
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
@@ -78,7 +78,7 @@ def check_removal(run: Run) -> None:
     if not is_given_back:
         is_listed = not _is_removed(paths, state) if seen.is_member else _is_listed(paths, state)
         verdict = guard.may_go_alone(replace(seen, is_listed=is_listed))
-        if isinstance(verdict, Refuse):
+        if isinstance(verdict, RefuseVerdict):
             refuse(verdict.reason)
     say(f"{seen.name}: an uninstall would erase no member of the cluster")
 
@@ -91,7 +91,7 @@ def check(run: Run, state: NodeState) -> Verdict:
             seen = replace(seen, is_listed=_is_listed(run.paths, state))
         return guard.may_uninstall(seen, confirmed=not run.options.owner)
     if run.word == "leave" and (reason := _objection_to_leaving(run.paths, state)):
-        return Refuse(reason)
+        return RefuseVerdict(reason)
     if run.word == "leave" or (isinstance(run.options, GuardOptions) and run.options.remove):
         return guard.may_leave(_observe(run.paths, state))
     return Proceed()

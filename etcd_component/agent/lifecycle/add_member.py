@@ -25,7 +25,7 @@ from etcd_component.etcd_api.members import CORRUPT, voter_urls
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, progress, refuse, refusing, say
 from etcd_component.shared.members.configuration import max_learners
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -67,7 +67,7 @@ def add(
         say(f"{instance.name}: the former member {former.id:x} is removed")
         members = session.members()
         decision = admission.decide_admission(seen, None)
-    if isinstance(decision, Refuse):
+    if isinstance(decision, RefuseVerdict):
         refuse(decision.reason)
     decided = admission.is_declared_corrupt(seen, former)
     _disarm_alarms_of_removed(instance, session, members, decided=decided)

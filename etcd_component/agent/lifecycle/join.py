@@ -22,9 +22,9 @@ from etcd_component.agent.member.turns.restart_lock import Turn
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
+from etcd_component.shared.diagnosis.symptom import CauseScope, SymptomRefusal
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
@@ -87,15 +87,17 @@ def _note_done(run: Run[JoinOptions], instance: Instance, state: NodeState) -> N
 
 def _decide(
     run: Run[JoinOptions], instance: Instance, session: Session
-) -> tuple[Observed, joining.Decision]:
+) -> tuple[Observed, joining.JoinDecision]:
     """Take the steps that the decision asks for, until it says how to start. Raises Refusal."""
     seen = _observe(run, instance)
     end = time.monotonic() + run.waits.peers
     while True:
         decision = joining.decide(seen)
-        if isinstance(decision, Refuse):
+        if isinstance(decision, RefuseVerdict):
             lacks_peers, reason = seen.reports and seen.reports.unreachable, decision.reason
-            raise Symptom(reason, scope=CauseScope.NETWORK) if lacks_peers else Refusal(reason)
+            raise (
+                SymptomRefusal(reason, scope=CauseScope.NETWORK) if lacks_peers else Refusal(reason)
+            )
         if decision is JoinStep.WAIT:
             time.sleep(_PAUSE)
         state = node_state.read(instance.paths)

@@ -19,7 +19,7 @@ from etcd_component.etcd_api.errors import ApiError, NotALearner
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, complain, doing, progress, refuse, refusing
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
@@ -109,7 +109,7 @@ def must_be_promoted(run: Run[JoinOptions], instance: Instance, client: EtcdClie
     """
     role = bootstrap.query_role(instance, client)
     decision = admission.decide_role(instance.name, role, wants_learner=run.options.learner)
-    if isinstance(decision, Refuse):
+    if isinstance(decision, RefuseVerdict):
         refuse(decision.reason)
     return decision is admission.RoleChange.PROMOTE
 

@@ -29,7 +29,7 @@ from etcd_component.shared.machine.dependent_units import FOLLOW_AN_EXIT
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members import leaving, sides
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.shared.operations.verdict import Proceed, Refuse
+from etcd_component.shared.operations.verdict import Proceed, RefuseVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -57,7 +57,7 @@ def run(run: Run) -> None:
         warn(f"{instance.name} leaves with the writes of its side: {sides.describe_split(found)}")
     seen = _observe_peers(session.client, instance, state)
     departure = leaving.how_to_leave(seen)
-    if isinstance(departure, Refuse):
+    if isinstance(departure, RefuseVerdict):
         refuse(departure.reason)
     if departure is leaving.WayOfLeaving.THROUGH_VOTERS:
         session.choose(seen.voters)
@@ -154,7 +154,7 @@ def _await_quorum_without(session: Session, instance: Instance, turn: Turn) -> M
     leadership.
     """
 
-    def look() -> tuple[Member | None, Proceed | Refuse]:
+    def look() -> tuple[Member | None, Proceed | RefuseVerdict]:
         members = session.members()
         own = instance.find_own_entry(members)
         doing("checking the remaining members")
@@ -200,7 +200,7 @@ def _find_preferred_successor(session: Session, instance: Instance, own: Member)
     if not (names := preferred_leaders.read(instance.paths)):
         return None
     chosen = leader_zone.choose_successor(session, own, names)
-    return None if isinstance(chosen, Refuse) else chosen.id
+    return None if isinstance(chosen, RefuseVerdict) else chosen.id
 
 
 def _stop(instance: Instance) -> None:

@@ -23,7 +23,7 @@ from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.members import leaving
 from etcd_component.shared.members.peer import Peer, parse_peers
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence
@@ -72,7 +72,7 @@ def run(run: Run[RemoveMemberOptions]) -> None:
     doing("checking the remaining members")
     others = observe.remaining_voters(client, members, theirs)
     decision = leaving.decide_remove_lost(ObservedMember.from_entry(theirs), others)
-    if isinstance(decision, Refuse):
+    if isinstance(decision, RefuseVerdict):
         refuse(
             Coded(
                 "lost-member-not-removable",

@@ -28,7 +28,7 @@ from etcd_component.etcd_api.errors import (
     HandshakeFailed,
 )
 from etcd_component.shared.adoption.adoption_record import CLAIMED, RETURNING, SWITCHED
-from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
+from etcd_component.shared.diagnosis.symptom import CauseScope, SymptomRefusal
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
 
@@ -176,7 +176,7 @@ def _require_accepted(instance: Instance, client: EtcdClient, voters: Iterable[M
     A member that the gate has waited for may have been down during the first test.
     """
     if silent := _try_certificate(instance, client, voters):
-        raise Symptom(
+        raise SymptomRefusal(
             f"{instance.name} is not adopted: the new certificate cannot be tested, because"
             f" {silent[0]}; its etcd was not touched",
             f"Check that member and the network to that port, {_AGAIN}",
@@ -201,7 +201,7 @@ def _require_serving(
     log, state = systemd.journal_tail(unit), systemd.show_or_refuse(unit)
     if state.is_active or state.is_starting:
         advice = f"Start the members that are down, or fix what the log shows, {_AGAIN}"
-        raise Symptom(problem, advice, log, CauseScope.NETWORK)
+        raise SymptomRefusal(problem, advice, log, CauseScope.NETWORK)
     refuse(problem + f". Start it (`systemctl start {unit}`) {_AGAIN}", log)
 
 

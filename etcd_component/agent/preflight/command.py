@@ -23,7 +23,7 @@ from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host
 from etcd_component.shared.io.output import print_json, refuse, say, warn, warnings
-from etcd_component.shared.machine.finding import MachineFinding, Remark, format_list
+from etcd_component.shared.machine.finding import MachineFinding, MachineWarning, format_list
 from etcd_component.shared.machine.paths import Paths, clusters
 
 if TYPE_CHECKING:
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PreflightCommandOptions, PreflightOptions
 
-    _Check = Callable[[Subject], Iterable[Union[MachineFinding, Remark]]]
+    _Check = Callable[[Subject], Iterable[Union[MachineFinding, MachineWarning]]]
 
 _CHECKS: tuple[_Check, ...] = (
     diagnosis.causes,
@@ -92,7 +92,7 @@ def collect_findings(subject: Subject, checks: Iterable[_Check] = ()) -> list[Ma
     findings = []
     for check in checks or _CHECKS:
         for finding in check(subject):
-            if isinstance(finding, Remark):
+            if isinstance(finding, MachineWarning):
                 warn(_prefix(subject) + finding.text, is_urgent=finding.is_urgent)
             else:
                 findings.append(finding)

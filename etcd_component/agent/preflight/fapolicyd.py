@@ -11,7 +11,7 @@ from etcd_component.agent.member.installation import software
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.machine import paths
-from etcd_component.shared.machine.finding import MachineFinding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -22,7 +22,7 @@ CONFIGURATION = Path("/etc/fapolicyd")
 _RULE = re.compile(r"^(allow|deny)\w*\s+perm=(?:any|execute)\s+(.*?)\s+:\s+(.*?)\s*$", re.MULTILINE)
 
 
-def programs(subject: Subject) -> Iterator[MachineFinding | Remark]:
+def programs(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
     """Check that fapolicyd lets users other than root run etcd and the agent.
 
     The exporter and the relay run the agent as such users.
@@ -54,7 +54,7 @@ def programs(subject: Subject) -> Iterator[MachineFinding | Remark]:
         yield MachineFinding(f"{problem}, so etcd would not start", fix)
     else:
         failing = "the next start of etcd" if etcd in denied else "node metrics and address changes"
-        yield Remark(f"{problem}, so {failing} may fail; " + fix)
+        yield MachineWarning(f"{problem}, so {failing} may fail; " + fix)
 
 
 def _rules_file(path: str) -> str:

@@ -12,7 +12,7 @@ from etcd_component.agent.preflight import ufw
 from etcd_component.agent.preflight.firewalld import Firewalld, UnreadableError
 from etcd_component.agent.preflight.inbound import SOURCE, Block, PacketOrigin
 from etcd_component.agent.system import host, process, resolver
-from etcd_component.shared.machine.finding import Remark
+from etcd_component.shared.machine.finding import MachineWarning
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.values.parsing import first_group
 
@@ -31,7 +31,7 @@ class _Caller(NamedTuple):
     """Its name or address; empty if the stack does not know it."""
 
 
-def own_ports(subject: Subject) -> Iterator[Remark]:
+def own_ports(subject: Subject) -> Iterator[MachineWarning]:
     """Warn if this machine's firewall shuts out a member, the monitor, or all clients."""
     options = subject.options
     both = [options.client_port, options.peer_port]
@@ -49,32 +49,32 @@ def own_ports(subject: Subject) -> Iterator[Remark]:
     return _warnings(options.address, callers)
 
 
-def metrics_port(url: str, port: int) -> Iterator[Remark]:
+def metrics_port(url: str, port: int) -> Iterator[MachineWarning]:
     """Warn if no other machine can reach the port for node metrics of the member at `url`."""
     return _warnings(urlsplit(url).hostname or "", [_Caller("all monitors", [port])])
 
 
-def ssh_limit(_subject: Subject) -> Iterator[Remark]:
+def ssh_limit(_subject: Subject) -> Iterator[MachineWarning]:
     """Warn of a rate limit for SSH: Pulumi's command provider logs in once for each step."""
     if warning := ufw.ssh_limit():
-        yield Remark(warning)
+        yield MachineWarning(warning)
 
 
-def _warnings(own: str, callers: Sequence[_Caller]) -> Iterator[Remark]:
+def _warnings(own: str, callers: Sequence[_Caller]) -> Iterator[MachineWarning]:
     if ufw.is_on():
         yield from _warn_of_blocked_callers(ufw.block, own, callers)
     if callers and (firewalld := Firewalld.find()):
         try:
             yield from _warn_of_blocked_callers(firewalld.block, own, callers)
         except UnreadableError as error:
-            yield Remark(f"firewalld's rules are unchecked, because `{error}` has failed")
+            yield MachineWarning(f"firewalld's rules are unchecked, because `{error}` has failed")
 
 
 def _warn_of_blocked_callers(
     block_of: Callable[[PacketOrigin, Sequence[int]], Block | None],
     own: str,
     callers: Sequence[_Caller],
-) -> Iterator[Remark]:
+) -> Iterator[MachineWarning]:
     """Yield warnings about blocked callers, grouping those that the same command would admit."""
     groups: dict[tuple[Block, bool], dict[str, str]] = {}
     for caller in callers:
@@ -86,7 +86,7 @@ def _warn_of_blocked_callers(
                 groups.setdefault((block, bool(caller.host)), {})[origin.source] = caller.name
     for (block, _), names in groups.items():
         first = f"{block.first}, then " if block.first else ""
-        yield Remark(
+        yield MachineWarning(
             f"{block.summary} to {' and '.join(dict.fromkeys(names.values()))}. In a shell of root,"
             f" {first}run {_format_command(block.command, [*names])}"
         )

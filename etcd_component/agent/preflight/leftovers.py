@@ -15,7 +15,7 @@ from etcd_component.agent.member.process import relay
 from etcd_component.agent.member.units import boot_drop_in, unit_pin, user_namespaces
 from etcd_component.agent.system import privileges
 from etcd_component.shared.io import files
-from etcd_component.shared.machine.finding import MachineFinding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
 from etcd_component.shared.machine.service import SERVICE_USER
 
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ def user(_subject: Subject) -> Iterator[MachineFinding]:
             )
 
 
-def drop_ins(subject: Subject) -> Iterator[MachineFinding | Remark]:
+def drop_ins(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
     """Check that no foreign drop-in changes how the unit starts."""
     unit = subject.paths.unit
     for path, is_general in _drop_ins_of(unit):
@@ -81,7 +81,7 @@ def drop_ins(subject: Subject) -> Iterator[MachineFinding | Remark]:
                 _removal_remedy(path, unit, subject.options.name),
             )
         elif decisive or (keys and not is_general):
-            yield Remark(f"{path} changes {unit} ({', '.join(keys)})")
+            yield MachineWarning(f"{path} changes {unit} ({', '.join(keys)})")
 
 
 def foreign_drop_ins(paths: Paths, loaded: Iterable[str]) -> tuple[str, ...]:

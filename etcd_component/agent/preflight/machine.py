@@ -14,7 +14,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member.installation import software
 from etcd_component.agent.system import host, packages, process
-from etcd_component.shared.machine.finding import MachineFinding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
 
@@ -74,14 +74,14 @@ def programs(subject: Subject) -> Iterator[MachineFinding]:
                 )
 
 
-def age_program(subject: Subject) -> Iterator[MachineFinding | Remark]:
+def age_program(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
     """Check that `age_program`, which encrypts backups, is installed or can be installed."""
     if not subject.options.needs_age or process.exists("age"):
         return
     problem = "encrypted backups need the program age, which is not installed"
     is_available = packages.is_available("age")
     if is_available is None:
-        yield Remark(
+        yield MachineWarning(
             f"{problem}, and the package repositories cannot be read now. If they lack it, the"
             " update fails; " + packages.WAYS_TO_AGE
         )
@@ -106,7 +106,7 @@ def upload_directory(subject: Subject) -> Iterator[MachineFinding]:
         )
 
 
-def clock(subject: Subject) -> Iterator[MachineFinding | Remark]:
+def clock(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
     """Check that the clock agrees with that of the machine that runs Pulumi.
 
     Certificates are dated by that clock. If all nodes pass, their clocks agree with each other too.
@@ -124,7 +124,7 @@ def clock(subject: Subject) -> Iterator[MachineFinding | Remark]:
         )
         yield MachineFinding(problem, decision.append_rule(decision.remedy))
     elif behind < -_A_LITTLE_EARLY:
-        yield Remark(
+        yield MachineWarning(
             f"the clock is {-behind} s ahead of the time when this run started. If the run did not"
             " wait that long, synchronise the clock with chrony"
         )

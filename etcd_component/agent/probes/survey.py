@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.shared.diagnosis.cause import Cause
+    from etcd_component.shared.diagnosis.cause import DiagnosedCause
     from etcd_component.shared.machine.paths import Paths
 
 SECONDS = 8.0
@@ -57,7 +57,7 @@ def take_readings(target: ProbeTarget) -> Readings:
     return Readings(unknown=unknown, **results)
 
 
-def causes(target: ProbeTarget, scope: CauseScope) -> list[Cause]:
+def causes(target: ProbeTarget, scope: CauseScope) -> list[DiagnosedCause]:
     """Return the causes within `scope` that this node can diagnose on its own."""
     seen = take_readings(target)
     if scope is CauseScope.NETWORK:

@@ -20,7 +20,7 @@ from etcd_component.etcd_api.errors import (
     is_transient,
 )
 from etcd_component.shared.access.names import Names
-from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.diagnosis.symptom import SymptomRefusal
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
 from etcd_component.shared.machine.paths import Paths
@@ -90,7 +90,7 @@ def _await_login(session: Session, instance: Instance) -> None:
             failure = str(error)
         else:
             return
-    raise Symptom(
+    raise SymptomRefusal(
         f"login as root failed at {instance.client_url}: {failure}",
         "Check the quorum with `etcd-node status` on the nodes",
     )

@@ -17,12 +17,12 @@ from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import locking, process
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError, is_transient
-from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
+from etcd_component.shared.diagnosis.symptom import CauseScope, SymptomRefusal
 from etcd_component.shared.io import output, write_errors
 from etcd_component.shared.io.output import Refusal, complain, refuse
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.machine.paths import Paths
-from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse
+from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, RefuseVerdict
 from etcd_component.shared.protocol.result import Result
 
 if TYPE_CHECKING:
@@ -169,7 +169,7 @@ def main(program: Program, argv: Sequence[str]) -> int:
     except Refusal as refusal:
         text = (
             _explain_failure(run, refusal.problem, refusal.scope)
-            if isinstance(refusal, Symptom)
+            if isinstance(refusal, SymptomRefusal)
             else ""
         )
         _fail(program, text or str(refusal), refusal.details)
@@ -232,7 +232,7 @@ def _execute(run: Run[Options]) -> None:
             locking.hold(run.program.directory, lock, run.program.name, run.waits.lock)
         _set_limit(run)
     verdict: Verdict = authorize(run) if authorize else Proceed()
-    if isinstance(verdict, Refuse):
+    if isinstance(verdict, RefuseVerdict):
         refuse(verdict.reason)
     if isinstance(verdict, LeaveAlone):
         output.say(verdict.reason)

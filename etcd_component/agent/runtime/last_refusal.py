@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.options import RemovableOptions
-from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.diagnosis.symptom import SymptomRefusal
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, render_for_reader
 
@@ -47,7 +47,7 @@ def recording(run: Run) -> Iterator[None]:
             files.remove(file)
     try:
         yield
-    except Symptom:
+    except SymptomRefusal:
         raise  # Not recorded: the status checks the cluster's health itself.
     except Refusal as refusal:
         text = " ".join(render_for_reader(str(refusal)).split())[:_MAX_LENGTH]

@@ -13,7 +13,7 @@ from etcd_component.model.words import some_of
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.pki.revocations import serials_of
 from etcd_component.plan.pki.types import Certificates, FormerFilesPlan, RevocationPlan
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.pki.certificates import Certificate
@@ -80,7 +80,7 @@ def find_outdated(record: ClusterRecord) -> Mapping[str, OutdatedFiles]:
     return found
 
 
-def warn_of_failing_files(stack: StackPlan) -> Iterator[Problem]:
+def warn_of_failing_files(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn of former files that have no endpoint left, or whose certificate ends soon."""
     for plan in stack.clusters:
         alike: dict[tuple[str, bool], list[str]] = {}
@@ -89,7 +89,7 @@ def warn_of_failing_files(stack: StackPlan) -> Iterator[Problem]:
                 alike.setdefault(danger, []).append(name)
         for (text, is_minor), names in alike.items():
             subject = f"the client{'s' if names[1:] else ''} {some_of(names)}"
-            yield Problem(
+            yield PlanProblem(
                 plan.place,
                 Coded(
                     "former-client-files",

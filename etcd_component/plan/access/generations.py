@@ -8,14 +8,14 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import backup, defrag, resource_names
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 
 _TIMERS: Final = {backup.USER: Text("{etcd_backup}"), defrag.USER: Text("{etcd_defrag}")}
 """The parameter that declares each timer's user."""
 
 
-def warn_if_lowered(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_if_lowered(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Warn of each generation that is lower than in the state."""
     for counter, number, recorded in _counters(plan):
         if number < recorded:
@@ -28,7 +28,7 @@ def warn_if_lowered(plan: ClusterPlan) -> Iterator[Problem]:
                 number=number,
             )
             fix = f"pull the current one, or set the generation to {recorded} again"
-            yield Problem(plan.place, text, by_hand(Action.DECIDE, fix), is_warning=True)
+            yield PlanProblem(plan.place, text, by_hand(Action.DECIDE, fix), is_warning=True)
 
 
 def _counters(plan: ClusterPlan) -> Iterator[tuple[str, int, int]]:

@@ -8,7 +8,7 @@ from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.plan.access.types import RootPasswordPlan
 from etcd_component.plan.adoption import adopted_cluster
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
@@ -33,7 +33,7 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> RootPasswordPlan:
     )
 
 
-def refuse_unknown_password(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_unknown_password(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse an update that would not know root's current password."""
     previous, cluster = plan.previous, plan.cluster
     if adopted_cluster.is_undecided(previous, cluster):
@@ -52,10 +52,10 @@ def recorded(previous: ClusterRecord, cluster: Cluster) -> str:
     return previous.access.root_passwords.get(cluster.settings.root_password_generation, "")
 
 
-def unknown_former_problem(cluster: Cluster) -> Problem:
+def unknown_former_problem(cluster: Cluster) -> PlanProblem:
     """Return the refusal for a cluster whose root never had the previous generation's password."""
     number = cluster.settings.root_password_generation
-    return Problem(
+    return PlanProblem(
         f"cluster {cluster.name}",
         Coded(
             "root-generation-skipped",
@@ -74,7 +74,7 @@ def unknown_former_problem(cluster: Cluster) -> Problem:
     )
 
 
-def unchanged_warning(cluster: Cluster, *, is_recorded: bool) -> Problem:
+def unchanged_warning(cluster: Cluster, *, is_recorded: bool) -> PlanProblem:
     """Return the warning that a generation has the same password as the previous one.
 
     If the state has the generation already (`is_recorded`), its password is fixed, so the advice is
@@ -84,7 +84,7 @@ def unchanged_warning(cluster: Cluster, *, is_recorded: bool) -> Problem:
     fix = Text("change {etcd_root_password}, or delete it to have one generated")
     if is_recorded:
         fix += Text(", and raise {etcd_root_password_generation} to {next}", next=number + 1)
-    return Problem(
+    return PlanProblem(
         f"cluster {cluster.name}",
         Coded(
             "root-password-unchanged",
@@ -98,11 +98,11 @@ def unchanged_warning(cluster: Cluster, *, is_recorded: bool) -> Problem:
     )
 
 
-def check_against_current(cluster: Cluster, current: str) -> Problem | None:
+def check_against_current(cluster: Cluster, current: str) -> PlanProblem | None:
     """Return a refusal if the configured password differs from its generation's `current` one."""
     settings, number = cluster.settings, cluster.settings.root_password_generation
     if settings.root_password not in (None, current):
-        return Problem(
+        return PlanProblem(
             f"cluster {cluster.name}",
             Coded(
                 "root-password-without-generation",

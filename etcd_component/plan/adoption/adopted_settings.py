@@ -8,12 +8,12 @@ from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.pki import certificates
 
 
-def refuse_unsupported_edits(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_unsupported_edits(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse edits that turn authentication off, or need a certificate that cannot be issued."""
     # When an adoption begins, its inspection compares the inventory with the members.
     if not plan.cluster.settings.adopt or plan.previous.adoption.has_begun:
@@ -21,9 +21,9 @@ def refuse_unsupported_edits(plan: ClusterPlan) -> Iterator[Problem]:
         yield from _refuse_missing_ca_key(plan)
 
 
-def _refuse_auth_off(plan: ClusterPlan) -> Iterator[Problem]:
+def _refuse_auth_off(plan: ClusterPlan) -> Iterator[PlanProblem]:
     if not (plan.cluster.settings.requires_login or plan.previous.adoption.is_auth_off):
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "auth-turned-off",
@@ -38,13 +38,13 @@ def _refuse_auth_off(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def _refuse_missing_ca_key(plan: ClusterPlan) -> Iterator[Problem]:
+def _refuse_missing_ca_key(plan: ClusterPlan) -> Iterator[PlanProblem]:
     cluster = plan.cluster
     if not cluster.settings.keeps_certificates:
         return
     record = plan.previous.adoption.found
     if record is None or plan.previous.has_issued_certificates:
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "ca-key-missing",
@@ -54,7 +54,7 @@ def _refuse_missing_ca_key(plan: ClusterPlan) -> Iterator[Problem]:
             by_hand(Action.OTHER, Text("set it as a secret, or restore {etcd_ca_signing}")),
         )
     elif new := [each.name for each in cluster.present if each.name not in record.members]:
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "join-without-ca-key",
@@ -68,7 +68,7 @@ def _refuse_missing_ca_key(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def warn_if_auth_is_off(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_if_auth_is_off(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Warn in every preview and update until authentication is on."""
     if not plan.cluster.settings.requires_login:
         text = Coded(
@@ -81,10 +81,10 @@ def warn_if_auth_is_off(plan: ClusterPlan) -> Iterator[Problem]:
             logins=by_hand(Action.OTHER, "give them their logins"),
             auth=Edit("etcd_auth", True),
         )
-        yield Problem(plan.place, text, remedy, is_warning=True, separator=". ")
+        yield PlanProblem(plan.place, text, remedy, is_warning=True, separator=". ")
 
 
-def warn_of_expiring_certificates(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_of_expiring_certificates(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Warn of kept certificates that are due for a renewal, which needs the key of their CA."""
     settings = plan.cluster.settings
     kept = plan.previous.pki.kept_certificates if settings.keeps_certificates else {}
@@ -106,7 +106,7 @@ def warn_of_expiring_certificates(plan: ClusterPlan) -> Iterator[Problem]:
             key=Edit("etcd_ca_key", EditKind.SET),
             rotate=_rotation_advice(plan.cluster),
         )
-        yield Problem(plan.place, text, remedy, is_warning=True, separator=". Fix: ")
+        yield PlanProblem(plan.place, text, remedy, is_warning=True, separator=". Fix: ")
 
 
 def _rotation_advice(cluster: Cluster) -> str:

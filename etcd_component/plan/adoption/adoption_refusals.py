@@ -9,13 +9,13 @@ from etcd_component.model import releases
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.words import join_words
 from etcd_component.plan.adoption import adopted_cluster
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 
 
-def refuse_from_state(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_from_state(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse the edits that the state alone rules out, without observing the nodes."""
     previous = plan.previous
     recorded = previous.adoption.found
@@ -28,10 +28,10 @@ def refuse_from_state(plan: ClusterPlan) -> Iterator[Problem]:
         yield from _refuse_lost_members(plan)
 
 
-def _refuse_own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
+def _refuse_own_cluster(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse to adopt a cluster that this stack has created, or has begun to create."""
     if plan.previous.members or plan.unfinished_destroy:
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "adoption-of-own-cluster",
@@ -46,7 +46,7 @@ def _refuse_own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
     elif claimed := [
         each.name for each in plan.cluster.present if plan.previous.instance(each.name).claim
     ]:
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "adoption-after-installation",
@@ -61,13 +61,13 @@ def _refuse_own_cluster(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def _refuse_lost_members(plan: ClusterPlan) -> Iterator[Problem]:
+def _refuse_lost_members(plan: ClusterPlan) -> Iterator[PlanProblem]:
     lost = [each.name for each in plan.cluster.instances if each.lost]
     if (
         lost
         and (decision := table.decide_during(Operation.ADOPTION, Operation.REMOVE_LOST)).is_refused
     ):
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "adoption-with-lost-members",
@@ -85,10 +85,10 @@ def _refuse_lost_members(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def _refuse_after_adoption(plan: ClusterPlan, recorded: Adoption) -> Iterator[Problem]:
+def _refuse_after_adoption(plan: ClusterPlan, recorded: Adoption) -> Iterator[PlanProblem]:
     settings = plan.cluster.settings
     if settings.adopt not in (None, recorded.cluster_id):
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "adoption-of-second-cluster",
@@ -105,7 +105,7 @@ def _refuse_after_adoption(plan: ClusterPlan, recorded: Adoption) -> Iterator[Pr
         each.name for each in plan.cluster.present if not plan.previous.instance(each.name).binary
     ]
     if new and settings.install in {"archive", "upload"} and not settings.archive_sha256:
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "archive-checksum-unknown",

@@ -17,7 +17,7 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.instructions import note_blocked_recovery, setting_to_accept
 from etcd_component.plan.patroni.risk import RESUME
 from etcd_component.plan.pki import trust_change
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.access.hold import lasting_user
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -50,7 +50,7 @@ def needs_inspection(plan: ClusterPlan) -> bool:
     return (may_matter and invalidations.may_wait(plan)) or bool(invalidations.find_all(plan))
 
 
-def refusals(stack: StackPlan) -> Iterator[Problem]:
+def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse to end a CA or a certificate while a server is not verified to do without it."""
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
@@ -64,12 +64,12 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
                 lines = join(
                     _NEXT_LINE, [*map(str, found), *_ways_out(plan, seen, invalidation, found)]
                 )
-                yield Problem(
+                yield PlanProblem(
                     plan.place, text, by_hand(Action.DECIDE, "these are not ready:\n  " + lines)
                 )
 
 
-def warnings(stack: StackPlan) -> Iterator[Problem]:
+def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn of the servers that may be locked out by an edit that is accepted or half done."""
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
@@ -86,7 +86,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
                     "{event}, although these are not ready, and may be locked out",
                     event=invalidation.event,
                 )
-                yield Problem(
+                yield PlanProblem(
                     plan.place, text, lines, is_warning=True, rank=Rank.URGENT, separator=":\n  "
                 )
 

@@ -15,7 +15,7 @@ from etcd_component.model import Client
 from etcd_component.plan.delivery import verification
 from etcd_component.plan.delivery.types import CredentialRotation
 from etcd_component.plan.delivery.verification import Reports, ServerObstacle
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.operations.operations import RECOVERIES
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -44,7 +44,7 @@ def are_predicted(plan: ClusterPlan) -> bool:
     )
 
 
-def warnings(stack: StackPlan) -> Iterator[Problem]:
+def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn of the servers that will still have credentials which this update ends."""
     for plan in filter(are_predicted, stack.clusters):
         view = stack.observed.patroni.get(plan.cluster.name)
@@ -60,7 +60,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
 
 def _warning(
     plan: ClusterPlan, rotation: CredentialRotation, found: list[ServerObstacle]
-) -> Problem:
+) -> PlanProblem:
     text = Coded(
         "rotation-locks-out",
         "{etcd_accept_demotion} ends the former credentials of {client}, so these are locked out"
@@ -74,7 +74,7 @@ def _warning(
     lines = by_hand(Action.DECIDE, join(".\n  ", [*(each.text for each in found), way]))
     # Drop this warning after the update (`afterwards`), because the delivery then reports which
     # servers were in fact locked out.
-    return Problem(
+    return PlanProblem(
         plan.place, text, lines, is_warning=True, rank=Rank.URGENT, separator=":\n  ", afterwards=""
     )
 

@@ -13,12 +13,12 @@ from etcd_component.plan.delivery.reachability_types import Reach, Reachability,
 from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.patroni.types import Departure
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
 from etcd_component.shared.protocol.delivery import ProbeFailure
 
 
-def refusals(stack: StackPlan) -> Iterator[Problem]:
+def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse `--replace` for the only voter that a primary reaches.
 
     That member leaves among the steps, so the check before the deletions would come too late.
@@ -32,10 +32,10 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
                 name=primaries[0].reached[0],
                 causes=_describe_all(primaries),
             )
-            yield Problem(plan.place, text, _advise_after_refusal(plan, primaries))
+            yield PlanProblem(plan.place, text, _advise_after_refusal(plan, primaries))
 
 
-def warnings(stack: StackPlan) -> Iterator[Problem]:
+def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn of the removals, restarts and new addresses that may cut off a primary."""
     for plan, seen in _judge_probes(stack):
         removal = reachability.find_guarded_removal(stack, plan)
@@ -48,7 +48,9 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
         yield from _warn_of_interruptions(stack, plan, seen)
 
 
-def refuse_removal(plan: ClusterPlan, removal: Departure, check: RemovalCheck) -> Problem | None:
+def refuse_removal(
+    plan: ClusterPlan, removal: Departure, check: RemovalCheck
+) -> PlanProblem | None:
     """Return why the voters must not leave now, or None if they may."""
     if not (primaries := _primaries(check.seen.depending_on(removal.going))):
         return None
@@ -58,12 +60,12 @@ def refuse_removal(plan: ClusterPlan, removal: Departure, check: RemovalCheck) -
         kept=sentence(removal.going, "<was|were> not removed"),
         causes=_describe_all(primaries),
     )
-    return Problem(plan.place, text, _advise_after_refusal(plan, primaries))
+    return PlanProblem(plan.place, text, _advise_after_refusal(plan, primaries))
 
 
 def warn_before_removal(
     plan: ClusterPlan, removal: Departure, check: RemovalCheck
-) -> Iterator[Problem]:
+) -> Iterator[PlanProblem]:
     """Yield the warnings for a removal that goes ahead."""
     yield from _warn_of_unchecked(plan, removal.going, check.seen, check.doubt)
     if replicas := check.seen.depending_on(removal.going):
@@ -72,7 +74,7 @@ def warn_before_removal(
             "a replica loses etcd and can no longer take over, because {causes}",
             causes=_describe_all(replicas),
         )
-        yield Problem(plan.place, text, _advise_all(replicas), is_warning=True)
+        yield PlanProblem(plan.place, text, _advise_all(replicas), is_warning=True)
     for reach in _primaries(check.seen.reaches):
         # Warn even if this primary still renews its key. It may do so over a connection that was
         # opened before a firewall began to block new ones.
@@ -84,12 +86,14 @@ def warn_before_removal(
                 address=reach.address,
                 missed=describe_failures(reach.failures),
             )
-            yield Problem(plan.place, text, _advise_all([reach]), is_warning=True, rank=Rank.URGENT)
+            yield PlanProblem(
+                plan.place, text, _advise_all([reach]), is_warning=True, rank=Rank.URGENT
+            )
 
 
 def warn_of_new_voters(
     plan: ClusterPlan, failures: Mapping[str, Collection[ProbeFailure]]
-) -> Iterator[Problem]:
+) -> Iterator[PlanProblem]:
     """Warn of each server that cannot reach a new voter. `failures` is keyed by its address."""
     for address, own in failures.items():
         missed = {
@@ -108,7 +112,7 @@ def warn_of_new_voters(
             )
             advice = advise_on_failures(address, [*missed.values()])
             remedy = Remedy("unless that is on purpose, {advice}", advice=advice)
-            yield Problem(plan.place, text, remedy, is_warning=True)
+            yield PlanProblem(plan.place, text, remedy, is_warning=True)
 
 
 def describe_failures(failures: Mapping[str, ProbeFailure]) -> str:
@@ -147,7 +151,7 @@ def _judge_probes(stack: StackPlan) -> Iterator[tuple[ClusterPlan, Reachability]
 
 def _warn_of_removal(
     plan: ClusterPlan, removal: Departure, seen: Reachability
-) -> Iterator[Problem]:
+) -> Iterator[PlanProblem]:
     if primaries := _primaries(seen.depending_on(removal.going)):
         new = reachability.endpoints_of_new_voters(plan)
         text = Coded(
@@ -158,12 +162,14 @@ def _warn_of_removal(
             causes=_describe_all(primaries),
         )
         remedy = _advise_all(primaries)
-        yield Problem(plan.place, text, remedy, is_warning=True, rank=Rank.URGENT, afterwards="")
+        yield PlanProblem(
+            plan.place, text, remedy, is_warning=True, rank=Rank.URGENT, afterwards=""
+        )
 
 
 def _warn_of_interruptions(
     stack: StackPlan, plan: ClusterPlan, seen: Reachability
-) -> Iterator[Problem]:
+) -> Iterator[PlanProblem]:
     """Warn of a primary that reaches only voters that stop at the same time.
 
     Members restart one at a time, but all that get a new address restart together.
@@ -192,12 +198,14 @@ def _warn_of_interruptions(
             cause=_describe(reach),
         )
         remedy = Remedy("first {advice}", advice=_advise_all([reach]))
-        yield Problem(plan.place, text, remedy, is_warning=True, rank=Rank.URGENT, afterwards="")
+        yield PlanProblem(
+            plan.place, text, remedy, is_warning=True, rank=Rank.URGENT, afterwards=""
+        )
 
 
 def _warn_of_unchecked(
     plan: ClusterPlan, going: Sequence[str], seen: Reachability, doubt: str = ""
-) -> Iterator[Problem]:
+) -> Iterator[PlanProblem]:
     if doubt:
         primary, reasons = "each primary", [f"Patroni's keys could not be read ({doubt})"]
     elif seen.unchecked:
@@ -216,7 +224,9 @@ def _warn_of_unchecked(
         reasons=join("; ", reasons) or Text("its server is not in the client's `hosts`"),
     )
     advice = Text("Run the check in {etcd-cluster:help members} on that server")
-    yield Problem(plan.place, text, by_hand(Action.LOOK, advice), is_warning=True, separator=". ")
+    yield PlanProblem(
+        plan.place, text, by_hand(Action.LOOK, advice), is_warning=True, separator=". "
+    )
 
 
 def _primaries(reaches: Sequence[Reach]) -> list[Reach]:

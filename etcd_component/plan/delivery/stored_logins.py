@@ -20,14 +20,14 @@ from etcd_component.plan.delivery.types import Deferral
 from etcd_component.plan.engine.review_scope import advise_on_other_clusters
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.instructions import setting_to_accept
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 
 _NEXT_LINE = ".\n  "
 _WITHOUT_PLAN = "To do only the steps that end no token first, update without `--plan`"
 
 
-def refusals(stack: StackPlan) -> Iterator[Problem]:
+def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse to end the token of an unsafe Patroni.
 
     A deferral changes the dependencies of steps, so the engine would stop it under a saved plan.
@@ -44,7 +44,7 @@ def refusals(stack: StackPlan) -> Iterator[Problem]:
             )
             repairs = tokens.repaired_members(stack, plan, seen.down)
             first = _advise_repair_alone(plan, repairs) if is_refused else [_WITHOUT_PLAN]
-            yield Problem(plan.place, text, _ways_out(stack, plan, seen, *first))
+            yield PlanProblem(plan.place, text, _ways_out(stack, plan, seen, *first))
 
 
 def find_deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
@@ -68,11 +68,11 @@ def find_deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
     # With `--target` or `--exclude`, remove no member here, because only the engine knows which
     # deletions those options allow.
     leaving = [e.name for e in plan.leaving if e.name in repairs and not stack.run.is_limited]
-    problem = Problem(plan.place, text, _ways_out(stack, plan, seen))
+    problem = PlanProblem(plan.place, text, _ways_out(stack, plan, seen))
     return Deferral(tokens.serving_voters(stack, plan, seen.down), tuple(leaving), problem)
 
 
-def warnings(stack: StackPlan) -> Iterator[Problem]:
+def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn of each Patroni that is unsafe or unknown, and announce a deferral in a preview."""
     for plan, seen in _observed_logins(stack):
         if deferred := find_deferral(stack, plan):
@@ -87,7 +87,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
                 scopes=_join_scope_names(unsafe),
             )
             advice = by_hand(Action.DECIDE, _corrections(seen, unsafe))
-            yield Problem(plan.place, text, advice, is_warning=True, rank=Rank.URGENT)
+            yield PlanProblem(plan.place, text, advice, is_warning=True, rank=Rank.URGENT)
         unknown = login_verdicts.with_verdict(Verdict.UNKNOWN, plan, seen)
         if seen.skipped or unknown:
             text = Coded(
@@ -100,7 +100,7 @@ def warnings(stack: StackPlan) -> Iterator[Problem]:
             check = Text("{etcd-cluster:status} tries the logins on the servers in `hosts`")
             advice = by_hand(Action.LOOK, harm + check)
             rank = Rank.URGENT if harm else Rank.WARNING
-            yield Problem(plan.place, text, advice, is_warning=True, rank=rank, separator=". ")
+            yield PlanProblem(plan.place, text, advice, is_warning=True, rank=rank, separator=". ")
 
 
 def fault(trial: Trial) -> str:

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 
 from etcd_component.model import Client
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.shared.access.hold import Hold
 from etcd_component.state.records.credential_rotation import CredentialRotation, CredentialRotations
 
@@ -24,7 +24,7 @@ class Deferral:
 
     Pulumi itself would not remove them, because a failed update deletes nothing.
     """
-    problem: Problem
+    problem: PlanProblem
     """The error with which the update ends."""
 
 

@@ -15,7 +15,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import DESTROY, UP, Action, Edit, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.shared.operations import table
@@ -158,7 +158,7 @@ def warning(record: ClusterRecord, *, shares_stack: bool) -> str:
     )
 
 
-def refuse_without_credentials(stack: StackPlan) -> Iterator[Problem]:
+def refuse_without_credentials(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse to update a cluster whose root password a destroy has deleted from the state."""
     decision = table.decide_during(Operation.DESTROY, Operation.REVERT, is_irreversible=True)
     for plan in stack.clusters:
@@ -181,4 +181,4 @@ def refuse_without_credentials(stack: StackPlan) -> Iterator[Problem]:
                 names=names,
             )
             remedy = decision.remedy
-        yield Problem(plan.place, text, decision.append_rule(remedy))
+        yield PlanProblem(plan.place, text, decision.append_rule(remedy))

@@ -13,7 +13,7 @@ from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.state.records.stack import ResourceRecord, StackRecord
 
@@ -38,7 +38,7 @@ class RefusedReplacement(InvalidInventory):
         return error
 
 
-def refuse_unsafe(plan: StackPlan) -> tuple[Problem, ...]:
+def refuse_unsafe(plan: StackPlan) -> tuple[PlanProblem, ...]:
     """Refuse the resources that are tainted or named by `--replace`, and must not be replaced."""
     return _errors(replaced_resources(plan))
 
@@ -69,9 +69,9 @@ def _owner_of(resource: ResourceRecord, previous: StackRecord) -> str:
     return f"cluster {clusters[max(prefixes, key=len)]}" if prefixes else "stack"
 
 
-def _errors(replaced: Sequence[ResourceRecord]) -> tuple[Problem, ...]:
+def _errors(replaced: Sequence[ResourceRecord]) -> tuple[PlanProblem, ...]:
     errors = [
-        Problem(_location(resource), *objection)
+        PlanProblem(_location(resource), *objection)
         for resource in replaced
         if (objection := _objection(resource))
     ]
@@ -146,7 +146,7 @@ def _advise_undo(resource: ResourceRecord) -> Remedy:
     return by_hand(Action.OTHER, "omit the option")
 
 
-def _refuse_several_members(replaced: Iterable[ResourceRecord]) -> Iterator[Problem]:
+def _refuse_several_members(replaced: Iterable[ResourceRecord]) -> Iterator[PlanProblem]:
     """Refuse to replace several members of a cluster, which would all leave at the same time."""
     clusters: dict[str, list[str]] = {}
     for resource in replaced:
@@ -154,7 +154,7 @@ def _refuse_several_members(replaced: Iterable[ResourceRecord]) -> Iterator[Prob
             clusters.setdefault(instance.rpartition("-")[0], []).append(instance)
     for cluster, members in clusters.items():
         if len(members) > 1:
-            yield Problem(
+            yield PlanProblem(
                 f"--replace of {', '.join(sorted(members))}",
                 Coded(
                     "replacement-of-several-members",

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.model.words import join_words
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 
 STATE_ONLY = "removed from the state only (retain_on_delete)"
@@ -25,7 +25,7 @@ def advise_real_removal(subject: str = "it") -> Remedy:
     )
 
 
-def warn_if_still_in_effect(stack: StackPlan) -> Iterator[Problem]:
+def warn_if_still_in_effect(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn if users, roles or services stay although the update no longer has their steps."""
     for plan in stack.clusters:
         declared = {each.name for each in plan.present}
@@ -45,6 +45,6 @@ def warn_if_still_in_effect(stack: StackPlan) -> Iterator[Problem]:
                 removed=STATE_ONLY,
                 stay=stay,
             )
-            yield Problem(
+            yield PlanProblem(
                 plan.place, text, advise_real_removal(them), is_warning=True, separator=". "
             )

@@ -14,12 +14,12 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, parameter
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.model.login import Transport
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.state.records.stack import StackRecord
 
 
-def refuse_unconverted(plan: StackPlan) -> Iterator[Problem]:
+def refuse_unconverted(plan: StackPlan) -> Iterator[PlanProblem]:
     """Refuse the first component whose transport differs from the state.
 
     One refusal is enough, because an inventory sets one transport for all components.
@@ -30,7 +30,9 @@ def refuse_unconverted(plan: StackPlan) -> Iterator[Problem]:
     yield from islice(filter(None, problems), 1)
 
 
-def check_component(previous: StackRecord, model: Cluster | Monitor, stack: str) -> Problem | None:
+def check_component(
+    previous: StackRecord, model: Cluster | Monitor, stack: str
+) -> PlanProblem | None:
     """Return the refusal for a cluster or the monitor; None if its transport is unchanged.
 
     Lost machines are ignored, because their steps keep the transport of their component.
@@ -47,7 +49,7 @@ def check_component(previous: StackRecord, model: Cluster | Monitor, stack: str)
     asked = {node.login.transport for node in nodes}
     if len(asked) > 1:
         text = Coded("mixed-transports", "the logins of its nodes have different transports")
-        return Problem(place, text, by_hand(Action.OTHER, "give them all the same one"))
+        return PlanProblem(place, text, by_hand(Action.OTHER, "give them all the same one"))
     if not asked or recorded <= asked:
         return None
     (wanted,), (former,) = asked, recorded - asked
@@ -66,7 +68,9 @@ def check_component(previous: StackRecord, model: Cluster | Monitor, stack: str)
         flags += ["--ssh-key", shlex.quote(key_file)]
     command = Command(" ".join(filter(None, ["etcd-cluster switch-transport", stack, *flags])))
     remedy = Remedy("to switch, run {command}, and then {up}", command=command, up=UP)
-    return Problem(place, text, remedy.with_alternatives(_advise_undo(former)), separator=". Fix: ")
+    return PlanProblem(
+        place, text, remedy.with_alternatives(_advise_undo(former)), separator=". Fix: "
+    )
 
 
 def _advise_undo(former: Transport) -> Remedy:

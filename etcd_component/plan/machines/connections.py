@@ -12,7 +12,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model.resource_names import MONITOR
 from etcd_component.plan.observations import SilentPort, UploadTrial
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 
 _OTHER_LOGIN: Final = Text(
@@ -21,13 +21,13 @@ _OTHER_LOGIN: Final = Text(
 )
 
 
-def refuse_silent_ports(plan: StackPlan) -> Iterator[Problem]:
+def refuse_silent_ports(plan: StackPlan) -> Iterator[PlanProblem]:
     """Refuse an update while an SSH port accepts connections and sends no banner."""
     for port in plan.observed.silent_ports:
         yield _warning_in_preview(plan, _port_problem(port))
 
 
-def refuse_failing_uploads(plan: StackPlan) -> Iterator[Problem]:
+def refuse_failing_uploads(plan: StackPlan) -> Iterator[PlanProblem]:
     """Refuse an update that could not upload its files."""
     for name, trial in plan.observed.uploads.items():
         for problem in upload_problems(
@@ -36,14 +36,14 @@ def refuse_failing_uploads(plan: StackPlan) -> Iterator[Problem]:
             yield _warning_in_preview(plan, problem)
 
 
-def _warning_in_preview(plan: StackPlan, problem: Problem) -> Problem:
+def _warning_in_preview(plan: StackPlan, problem: PlanProblem) -> PlanProblem:
     if not plan.run.is_preview:
         return problem
     remedy = problem.remedy + ". An update is refused until then"
     return replace(problem, remedy=remedy, is_warning=True)
 
 
-def _port_problem(port: SilentPort) -> Problem:
+def _port_problem(port: SilentPort) -> PlanProblem:
     address = f"[{port.host}]:{port.port}" if ":" in port.host else f"{port.host}:{port.port}"
     users = ", ".join("the monitor" if name == MONITOR else name for name in port.users)
     subject = f"{users} at {address}"
@@ -60,7 +60,7 @@ def _port_problem(port: SilentPort) -> Problem:
             "({ansible_host}, {ansible_port}); if it is gone for good, set `{etcd_lost:true}`"
         )
     fix = "Restart its sshd (the machine only if that fails), or correct its address or port "
-    return Problem(
+    return PlanProblem(
         "",
         Coded(
             "ssh-banner-missing",
@@ -74,7 +74,7 @@ def _port_problem(port: SilentPort) -> Problem:
     )
 
 
-def upload_problems(trial: UploadTrial, place: str = "") -> Iterator[Problem]:
+def upload_problems(trial: UploadTrial, place: str = "") -> Iterator[PlanProblem]:
     """Yield each reason why an upload to one machine would fail."""
     if trial.home_fault:
         text = Coded(
@@ -84,7 +84,7 @@ def upload_problems(trial: UploadTrial, place: str = "") -> Iterator[Problem]:
         )
         other = "give root a home on a local disk" if trial.is_roots_home else _OTHER_LOGIN
         advice: str = join("; or ", filter(None, (trial.home_fix, other)))
-        yield Problem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
+        yield PlanProblem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
     if trial.greeting is not None:
         text = Coded(
             "upload-login-prints-text",
@@ -94,10 +94,10 @@ def upload_problems(trial: UploadTrial, place: str = "") -> Iterator[Problem]:
             source=trial.greeting_source,
         )
         advice = "delete the command that prints it, or send its output to standard error"
-        yield Problem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
+        yield PlanProblem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
     if trial.sftp_fault:
         remedy = by_hand(Action.OTHER, "Reload sshd only if `sshd -t` passes")
         text = Coded(
             "upload-without-sftp", "uploads need SFTP, but {reason}", reason=trial.sftp_fault
         )
-        yield Problem(place, text, remedy, separator=". ")
+        yield PlanProblem(place, text, remedy, separator=". ")

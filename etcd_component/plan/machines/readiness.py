@@ -13,7 +13,7 @@ from etcd_component.model.login import host_and_port
 from etcd_component.model.words import join_words
 from etcd_component.plan.machines import replaced_machines
 from etcd_component.plan.observations import NO_CLAIM, NO_DATA, HostingMachine
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.machine.owner_file import names_instance
 from etcd_component.ssh import Login
@@ -24,7 +24,7 @@ from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_fa
 from etcd_component.state.records.cluster import ClusterRecord
 
 
-def refuse_unusable(stack: StackPlan) -> Iterator[Problem]:
+def refuse_unusable(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse machines without a login or their member's data, and warn of doubtful ones."""
     gone, empty, is_preview = dict[str, str](), set[str](), stack.run.is_preview
     not_ready = dict[HostingMachine, Answer]()
@@ -63,7 +63,7 @@ def refuse_unusable(stack: StackPlan) -> Iterator[Problem]:
         yield from replaced_machines.refusals(plan, gone, empty)
 
 
-def _report_sudo_password(stack: StackPlan) -> Iterator[Problem]:
+def _report_sudo_password(stack: StackPlan) -> Iterator[PlanProblem]:
     """Report a missing or wrong sudo password once for all machines.
 
     It is a refusal if the update needs the answer of one of them, and otherwise a warning.
@@ -76,10 +76,10 @@ def _report_sudo_password(stack: StackPlan) -> Iterator[Problem]:
     if first := next(iter(failed.values()), None):
         text = Coded("machines-without-sudo", "not checked, because {why}", why=first.problem)
         place = ", ".join(each.name for each in failed)
-        yield Problem(place, text, first.remedy, is_warning=not is_needed, separator=". Fix: ")
+        yield PlanProblem(place, text, first.remedy, is_warning=not is_needed, separator=". Fix: ")
 
 
-def _warn_of_unready(answers: Mapping[HostingMachine, Answer]) -> Iterator[Problem]:
+def _warn_of_unready(answers: Mapping[HostingMachine, Answer]) -> Iterator[PlanProblem]:
     """Warn once for each reason why machines take no login yet."""
     remedies = {machine.name: answer.remedy for machine, answer in answers.items()}
     for shared in merge_failures(
@@ -95,10 +95,10 @@ def _warn_of_unready(answers: Mapping[HostingMachine, Answer]) -> Iterator[Probl
         )
         remedy = remedies[shared.names[0]]
         remedy = remedy and remedy + shared.likewise
-        yield Problem("", text, remedy, is_warning=True, separator="; if that lasts, ")
+        yield PlanProblem("", text, remedy, is_warning=True, separator="; if that lasts, ")
 
 
-def _unchecked_warning(instance: Instance, answer: Answer) -> Problem:
+def _unchecked_warning(instance: Instance, answer: Answer) -> PlanProblem:
     """Return the warning for a machine that could not be checked.
 
     It may have been replaced unnoticed, because some clouds give a new machine the ID of the old
@@ -111,15 +111,15 @@ def _unchecked_warning(instance: Instance, answer: Answer) -> Problem:
         why=mask_secret(answer.problem),
     )
     if answer.is_of_sudo:
-        return Problem("", text, answer.remedy, is_warning=True)
+        return PlanProblem("", text, answer.remedy, is_warning=True)
     advice = Text(
         "if its machine was replaced, its member is gone: set {etcd_rejoin:{number}} on its node",
         number=instance.rejoin + 1,
     )
-    return Problem("", text, by_hand(Action.DECIDE, advice), is_warning=True)
+    return PlanProblem("", text, by_hand(Action.DECIDE, advice), is_warning=True)
 
 
-def _warn_of_first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[Problem]:
+def _warn_of_first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[PlanProblem]:
     outcome = "the update pins the key that it finds" if is_preview else "it is pinned from now on"
     for old, new in ((before, after), (before.bastion, after.bastion)):
         if old and new and new.host_key and not old.host_key:
@@ -128,7 +128,7 @@ def _warn_of_first_uses(before: Login, after: Login, *, is_preview: bool) -> Ite
             text = Coded(
                 "host-key-first-use", "its host key is {key}; {outcome}", key=key, outcome=outcome
             )
-            yield Problem(place, text, is_warning=True, afterwards="")
+            yield PlanProblem(place, text, is_warning=True, afterwards="")
 
 
 def _describe_loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str:
@@ -145,7 +145,7 @@ def _describe_loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str
     return ""
 
 
-def _no_login_problem(machine: HostingMachine, answer: Answer) -> Problem:
+def _no_login_problem(machine: HostingMachine, answer: Answer) -> PlanProblem:
     seconds = machine.node.login.boot_seconds
     fix = answer.remedy or by_hand(
         Action.LOOK,
@@ -160,7 +160,7 @@ def _no_login_problem(machine: HostingMachine, answer: Answer) -> Problem:
             number=machine.instance.rejoin + 1,
         )
     waited = f" within {seconds} s" if seconds and machine.reason_to_wait(answer) else ""
-    return Problem(
+    return PlanProblem(
         machine.name,
         Coded(
             "machine-without-login",
@@ -172,7 +172,7 @@ def _no_login_problem(machine: HostingMachine, answer: Answer) -> Problem:
     )
 
 
-def _check_move(previous: ClusterRecord, instance: Instance, answer: Answer) -> Problem | None:
+def _check_move(previous: ClusterRecord, instance: Instance, answer: Answer) -> PlanProblem | None:
     """Refuse a move unless the answer has the owner file of the member's data."""
     record = dict(re.findall(r"^(\w+)=(.*)$", answer.output, re.MULTILINE))
     owner = previous.owner
@@ -222,7 +222,9 @@ def _check_move(previous: ClusterRecord, instance: Instance, answer: Answer) -> 
     return _move_refusal(previous, instance, reason, fix)
 
 
-def _move_refusal(previous: ClusterRecord, instance: Instance, reason: str, fix: Remedy) -> Problem:
+def _move_refusal(
+    previous: ClusterRecord, instance: Instance, reason: str, fix: Remedy
+) -> PlanProblem:
     """Refuse a new address at which the member's data was not found."""
     name, location = instance.name, instance.node.address
     former = previous.instances[name].address
@@ -237,7 +239,7 @@ def _move_refusal(previous: ClusterRecord, instance: Instance, reason: str, fix:
             name=name,
         )
     )
-    return Problem(
+    return PlanProblem(
         location,
         Coded(
             "move-not-verified",

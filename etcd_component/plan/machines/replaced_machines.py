@@ -8,7 +8,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import Instance
 from etcd_component.model.words import NEW_ADDRESS, join_words
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 
@@ -19,7 +19,7 @@ def is_replaced(previous: ClusterRecord, instance: Instance) -> bool:
     return bool(before.difference(now) and now - before) and not instance.lost
 
 
-def check_upcoming(plan: ClusterPlan) -> Iterator[Problem]:
+def check_upcoming(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Warn of machines that Pulumi is about to replace, or refuse if that costs the quorum."""
     replaced = [each for each in plan.cluster.instances if is_replaced(plan.previous, each)]
     coming = [each for each in replaced if None in each.node.resource_ids]
@@ -36,7 +36,7 @@ def check_upcoming(plan: ClusterPlan) -> Iterator[Problem]:
             names=join_words(names),
             cost=cost,
         )
-        yield Problem(plan.place, text, by_hand(Action.UNDO_EDIT, advice))
+        yield PlanProblem(plan.place, text, by_hand(Action.UNDO_EDIT, advice))
         return
     for each in coming:
         if not plan.previous.reinstalls(each):
@@ -45,7 +45,7 @@ def check_upcoming(plan: ClusterPlan) -> Iterator[Problem]:
                 rejoin=_advise_rejoin(each),
                 new_member=advise_new_member(each, each.node.address),
             )
-            yield Problem(
+            yield PlanProblem(
                 "",
                 Coded(
                     "machine-replacement-ahead",
@@ -62,7 +62,7 @@ def check_upcoming(plan: ClusterPlan) -> Iterator[Problem]:
 
 def refusals(
     plan: ClusterPlan, gone: Mapping[str, str], empty: Container[str]
-) -> Iterator[Problem]:
+) -> Iterator[PlanProblem]:
     """Refuse the instances whose machine was replaced, and any loss of quorum through that.
 
     `gone` maps each such instance to the evidence. `empty` has all instances without data,
@@ -73,7 +73,7 @@ def refusals(
     if names and (cost := _describe_cost(plan, names)):
         left = [each for each in plan.cluster.voters if each.name in {*members} - {*names}]
         source = left[0].name if left else "latest"
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "replaced-machines-lose-quorum",
@@ -99,7 +99,7 @@ def refusals(
                 new_address=NEW_ADDRESS,
             )
             text = Coded("member-gone-from-machine", "{evidence}", evidence=gone[each.name])
-            yield Problem(each.name, text, by_hand(Action.DECIDE, fix))
+            yield PlanProblem(each.name, text, by_hand(Action.DECIDE, fix))
 
 
 def advise_new_member(instance: Instance, former_address: str) -> str:

@@ -4,11 +4,11 @@ from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Command, Remedy
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 
 
-def warn_if_in_the_way(stack: StackPlan) -> Iterator[Problem]:
+def warn_if_in_the_way(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn of a running etcd that is in the way of a new cluster, and point to its adoption."""
     for plan in stack.clusters:
         present = plan.cluster.present
@@ -27,4 +27,4 @@ def warn_if_in_the_way(stack: StackPlan) -> Iterator[Problem]:
             " beside it (see `etcd-cluster help move-patroni`)",
             inspect=Command(f"etcd-cluster inspect {hosts}"),
         )
-        yield Problem(plan.place, text, remedy, is_warning=True, afterwards="", separator=". ")
+        yield PlanProblem(plan.place, text, remedy, is_warning=True, afterwards="", separator=". ")

@@ -7,7 +7,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.errors import mask_secret
 from etcd_component.model.resource_names import MONITOR, monitor_on
 from etcd_component.model.words import join_words
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
@@ -24,7 +24,7 @@ The review tries logins with the system's `ssh`, so other failures may not affec
 _CERTAIN_WITH_OPENSSH = _CERTAIN | {Kind.DENIED}
 
 
-def check_failed(plan: StackPlan) -> Iterator[Problem]:
+def check_failed(plan: StackPlan) -> Iterator[PlanProblem]:
     """Refuse a login that is certain to end the update, and warn of the other failed ones."""
     may_refuse = plan.run.needs_all_steps and not plan.run.has_prerequisites
     essential = _recovering_members(plan) if is_recovery(plan) else {*plan.configuration.nodes}
@@ -43,17 +43,17 @@ def check_failed(plan: StackPlan) -> Iterator[Problem]:
         remedy = failed.remedy and failed.remedy + shared.likewise
         if may_refuse and any(map(is_certain, shared.names)):
             text = Coded("ssh-login-fails", "its steps would fail, because {reason}", reason=reason)
-            yield Problem(place, text, remedy, separator=". Fix: ")
+            yield PlanProblem(place, text, remedy, separator=". Fix: ")
         else:
             text = Coded(
                 "ssh-login-may-fail",
                 "its steps will fail unless this is fixed: {reason}",
                 reason=reason,
             )
-            yield Problem(place, text, remedy, is_warning=True)
+            yield PlanProblem(place, text, remedy, is_warning=True)
 
 
-def warn_of_unanswered(plan: StackPlan) -> Iterator[Problem]:
+def warn_of_unanswered(plan: StackPlan) -> Iterator[PlanProblem]:
     """Warn once of the new machines that do not answer. The check for drift reports the others."""
     seen = plan.observed
     reported = {machine.name for machine, answer in seen.machines.items() if answer.problem}
@@ -70,7 +70,7 @@ def warn_of_unanswered(plan: StackPlan) -> Iterator[Problem]:
         )
         advice = "Before the update, start each machine, or check its address and firewall"
         remedy = by_hand(Action.LOOK, advice)
-        yield Problem("", text, remedy, is_warning=True, afterwards="", separator=". ")
+        yield PlanProblem("", text, remedy, is_warning=True, afterwards="", separator=". ")
 
 
 def _is_new(plan: StackPlan, name: str) -> bool:

@@ -13,7 +13,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
@@ -71,7 +71,7 @@ def mark_absent(cluster: Cluster, absent: Collection[Instance]) -> Cluster:
     return replace(cluster, instances=tuple(marked))
 
 
-def refuse_without_spare_voter(stack: StackPlan) -> Iterator[Problem]:
+def refuse_without_spare_voter(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse a higher quota if the other members could not restart without the absent ones."""
     for name, members in stack.observed.beside_absent.items():
         plan = stack.cluster(name)
@@ -82,10 +82,12 @@ def refuse_without_spare_voter(stack: StackPlan) -> Iterator[Problem]:
                 reason=decision.reason,
                 down=defrag.describe_absent_voter(_voters(plan.cluster, members)),
             )
-            yield Problem(plan.place, text, decision.append_rule(decision.remedy))
+            yield PlanProblem(plan.place, text, decision.append_rule(decision.remedy))
 
 
-def restart_decision(cluster: Cluster, members: Sequence[ObservedMember]) -> table.Decision:
+def restart_decision(
+    cluster: Cluster, members: Sequence[ObservedMember]
+) -> table.OperationDecision:
     """Return the table's decision on restarting the running members with a higher quota."""
     voters = _voters(cluster, members)
     troubles = quorum_troubles(len(voters), sum(each.takes_part for each in voters))
@@ -97,7 +99,7 @@ def _voters(cluster: Cluster, members: Sequence[ObservedMember]) -> list[Observe
     return [each for each in members if each.is_voter and each.name not in lost]
 
 
-def warn_of_skipped_members(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_of_skipped_members(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Warn of the instances that the update leaves out."""
     if not (names := [each.name for each in plan.cluster.instances if each.is_absent]):
         return
@@ -114,4 +116,4 @@ def warn_of_skipped_members(plan: ClusterPlan) -> Iterator[Problem]:
         " set {etcd_lost:true} on its {host}",
         up=UP,
     )
-    yield Problem(plan.place, text, remedy, is_warning=True, separator=". ")
+    yield PlanProblem(plan.place, text, remedy, is_warning=True, separator=". ")

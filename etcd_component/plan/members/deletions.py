@@ -10,19 +10,19 @@ from etcd_component.model.login import Login, SudoAttempt
 from etcd_component.model.words import join_words
 from etcd_component.plan.machines import ssh_logins
 from etcd_component.plan.observations import OutdatedLogin
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.ssh.diagnosis.failures import RELOGIN, kind_of
 from etcd_component.ssh.sudo import sudoers
 
 
-def refuse_losing_sound_data(stack: StackPlan) -> Iterator[Problem]:
+def refuse_losing_sound_data(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse a shrink that would leave only voters that could not start again."""
     for plan in stack.clusters:
         voters = [each.name for each in plan.cluster.voters]
         sound = [each.name for each in plan.undeclared if each.name in stack.observed.sound_data]
         if sound and all(name in stack.observed.damaged_data for name in voters):
-            yield Problem(
+            yield PlanProblem(
                 "",
                 Coded(
                     "removal-of-last-sound-data",
@@ -40,13 +40,13 @@ def refuse_losing_sound_data(stack: StackPlan) -> Iterator[Problem]:
             )
 
 
-def refuse_outdated_logins(plan: StackPlan) -> Iterator[Problem]:
+def refuse_outdated_logins(plan: StackPlan) -> Iterator[PlanProblem]:
     """Refuse deletions that would fail, because they use the SSH login in the state."""
     if outdated := plan.observed.outdated_logins:
         yield replace(_logins_problem(outdated), is_warning=_only_warns(plan))
 
 
-def warn_of_former_launchers(plan: StackPlan) -> Iterator[Problem]:
+def warn_of_former_launchers(plan: StackPlan) -> Iterator[PlanProblem]:
     """Warn if the state has the `ssh` script of release 0.7, which fails at a sudo password.
 
     The warning is for the deletions that no review sees, such as those of `--replace` and of a
@@ -61,10 +61,10 @@ def warn_of_former_launchers(plan: StackPlan) -> Iterator[Problem]:
             " fails where sudo asks for a password",
         )
         remedy = Remedy("run {relogin} once, which restarts nothing", relogin=RELOGIN)
-        yield Problem("", text, remedy, is_warning=True, separator=". Fix: ")
+        yield PlanProblem("", text, remedy, is_warning=True, separator=". Fix: ")
 
 
-def refuse_leaving_without_login(plan: StackPlan) -> Iterator[Problem]:
+def refuse_leaving_without_login(plan: StackPlan) -> Iterator[PlanProblem]:
     """Refuse to take back a destroy while a member that leaves has an outdated login."""
     if outdated := plan.observed.outdated_logins:
         yield _logins_problem(outdated)
@@ -84,10 +84,10 @@ def _describe_machine(login: Login) -> str:
     return user + login.host + (f", port {login.port}" if login.port else "")
 
 
-def _logins_problem(outdated: Sequence[OutdatedLogin]) -> Problem:
+def _logins_problem(outdated: Sequence[OutdatedLogin]) -> PlanProblem:
     if reason := sudoers.first_password_failure(each.reason for each in outdated):
         text = Coded("deletions-without-sudo", "Nothing is deleted, because {why}", why=reason)
-        return Problem("", text)
+        return PlanProblem("", text)
     lines = [
         Coded(
             "recorded-login-fails",
@@ -104,7 +104,7 @@ def _logins_problem(outdated: Sequence[OutdatedLogin]) -> Problem:
             "These deletions would fail, so nothing is deleted:\n{failed}",
             failed=join("\n", lines),
         )
-        return Problem("", text)
+        return PlanProblem("", text)
     if all(each.login.uses_openssh for each in outdated):
         return _openssh_problem(lines)
     text = Coded(
@@ -115,10 +115,10 @@ def _logins_problem(outdated: Sequence[OutdatedLogin]) -> Problem:
     )
     flags = either("", " with --ssh-user or --ssh-key")
     remedy = Remedy("run {relogin}{flags}, and then {up}", relogin=RELOGIN, flags=flags, up=UP)
-    return Problem("", text, remedy, separator=". Fix: ")
+    return PlanProblem("", text, remedy, separator=". Fix: ")
 
 
-def _openssh_problem(lines: Sequence[str]) -> Problem:
+def _openssh_problem(lines: Sequence[str]) -> PlanProblem:
     """Return the refusal for steps that have no key in the state, which `relogin` cannot fix."""
     text = Coded(
         "no-login-to-delete",
@@ -128,4 +128,4 @@ def _openssh_problem(lines: Sequence[str]) -> Problem:
     )
     own = by_hand(Action.LOOK, "correct your ~/.ssh/config or your keys")
     other = "if the stack's settings have changed, update once without the removal first"
-    return Problem("", text, own.with_alternatives(other), separator=". Fix: ")
+    return PlanProblem("", text, own.with_alternatives(other), separator=". Fix: ")

@@ -7,11 +7,11 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
 from etcd_component.model.words import join_words
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 
 
-def refuse_removal_without_quorum(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_removal_without_quorum(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse lost voters that the others cannot remove, because they have no quorum."""
     if plan.restore:
         return  # A restored cluster has a quorum again.
@@ -23,7 +23,7 @@ def refuse_removal_without_quorum(plan: ClusterPlan) -> Iterator[Problem]:
     lost = [name for name in marked if name in voters]
     remaining = len(voters) - len(lost)
     if lost and not quorum.may_remove(len(voters), remaining):
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "removal-loses-quorum",

@@ -7,7 +7,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, MovePlan
 from etcd_component.shared.members.moving import learner_objection
 from etcd_component.state.records.cluster import ClusterRecord
@@ -49,11 +49,11 @@ def _expects_data_from(previous: ClusterRecord, instance: Instance, restored: in
     )
 
 
-def refuse_without_certificate(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_without_certificate(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse a new address for which no certificate can be issued."""
     names = [each.name for each in plan.present if each.begins_move]
     if names and plan.cluster.settings.keeps_certificates:
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "move-without-ca-key",
@@ -67,7 +67,7 @@ def refuse_without_certificate(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def refuse_for_learners(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_for_learners(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse a new peer URL for a learner if the running etcd release mishandles that change."""
     if plan.restore:
         return  # The members of a restored cluster join anew.
@@ -76,7 +76,7 @@ def refuse_for_learners(plan: ClusterPlan) -> Iterator[Problem]:
         applied = plan.previous.instance(instance.name)
         moves = applied.is_learner and _changes_listed_url(applied, instance)
         if moves and (objection := learner_objection(instance.name, versions)):
-            yield Problem.from_finding(plan.place, objection)
+            yield PlanProblem.from_finding(plan.place, objection)
 
 
 def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:

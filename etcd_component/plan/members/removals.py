@@ -14,7 +14,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.members import immutable_fields
 from etcd_component.plan.observations import Occupants
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
@@ -45,7 +45,7 @@ def find_undeclared(previous: StackRecord, clusters: Sequence[Cluster]) -> list[
     return [instance for instance in previous.instances.values() if instance.name not in declared]
 
 
-def refuse_unsafe(plan: StackPlan) -> list[Problem]:
+def refuse_unsafe(plan: StackPlan) -> list[PlanProblem]:
     """Refuse each member or cluster that is renamed, moved, or removed though protected."""
     previous, clusters = review_scope.records_under_review(plan), plan.configuration.clusters
     occupants = plan.observed.occupants
@@ -61,7 +61,9 @@ def refuse_unsafe(plan: StackPlan) -> list[Problem]:
     return errors or [*_refuse_protected_lost(previous, clusters)]
 
 
-def _refuse_renumbering(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[Problem]:
+def _refuse_renumbering(
+    plans: Iterable[ClusterPlan], occupants: Occupants
+) -> Iterable[PlanProblem]:
     """Refuse a new number for an address that belongs to another member of the same cluster."""
     for plan in plans:
         record, cluster = plan.previous, plan.cluster
@@ -86,7 +88,7 @@ def _refuse_renumbering(plans: Iterable[ClusterPlan], occupants: Occupants) -> I
                     " {pulumi:up --skip-preview} accepts that once it can log in there",
                     name=instance.name,
                 )
-            yield Problem(
+            yield PlanProblem(
                 holder.address,
                 Coded(
                     "member-renumbered",
@@ -126,7 +128,7 @@ def _may_be_another_machine(
 
 def _refuse_renaming(
     previous: StackRecord, clusters: Sequence[Cluster], *, whole_stack: bool
-) -> Iterable[Problem]:
+) -> Iterable[PlanProblem]:
     """Refuse to drop a cluster from the inventory while a new one has its addresses."""
     # An inventory without a cluster is refused, so only `pulumi destroy` removes the last cluster.
     # In any other case, that command would destroy more than this cluster.
@@ -138,7 +140,7 @@ def _refuse_renaming(
             shared = [each.node.address for each in cluster.present if each.node.address in used]
             if previous.cluster(cluster.name).present or not shared:
                 continue
-            yield Problem(
+            yield PlanProblem(
                 f"cluster {name}",
                 Coded(
                     "cluster-renamed",
@@ -167,7 +169,7 @@ def _refuse_renaming(
 
 def _refuse_change_of_cluster(
     previous: StackRecord, clusters: Sequence[Cluster], occupants: Occupants
-) -> Iterable[Problem]:
+) -> Iterable[PlanProblem]:
     """Refuse to move a machine from one cluster to another in one update."""
     missing = _missing_clusters(previous, clusters)
     leaving = _members_by_address(find_undeclared(previous, clusters))
@@ -181,7 +183,7 @@ def _refuse_change_of_cluster(
                 continue  # The state is older than the move.
             if holder.cluster in missing and not members:
                 continue  # Refused as a renamed cluster.
-            yield Problem(
+            yield PlanProblem(
                 holder.address,
                 Coded(
                     "machine-changes-cluster",
@@ -207,7 +209,7 @@ def _refuse_change_of_cluster(
 
 def _refuse_protected(
     previous: StackRecord, clusters: Sequence[Cluster], refused: set[str], occupants: Occupants
-) -> Iterable[Problem]:
+) -> Iterable[PlanProblem]:
     """Refuse to remove members that `etcd_safeguard` protects. Pulumi would refuse that too."""
     missing = _missing_clusters(previous, clusters)
     for name, instances in group_by_cluster(find_undeclared(previous, clusters)).items():
@@ -218,7 +220,7 @@ def _refuse_protected(
         names = join_words([instance.name for instance in protected])
         if all(successor(each, occupants) for each in protected):
             # No update can lift the protection, because the machines refuse these instances' steps.
-            yield Problem(
+            yield PlanProblem(
                 f"cluster {name}",
                 Coded(
                     "safeguard-in-outdated-state",
@@ -238,7 +240,7 @@ def _refuse_protected(
         verb = "is" if name in missing or len(protected) == 1 else "are"
         option = previous.cluster(name).has_protect_option
         lift = "remove protect=True from the component, " if option else ""
-        yield Problem(
+        yield PlanProblem(
             f"cluster {name}",
             Coded(
                 "removal-with-safeguard",
@@ -257,14 +259,16 @@ def _refuse_protected(
         )
 
 
-def _refuse_protected_lost(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterable[Problem]:
+def _refuse_protected_lost(
+    previous: StackRecord, clusters: Sequence[Cluster]
+) -> Iterable[PlanProblem]:
     """Refuse to drop a lost instance that is still protected.
 
     An update records `etcd_lost` at once, but lifts the protection only after the removal.
     """
     for instance in find_undeclared(previous, clusters):
         if instance.lost and instance.protected:
-            yield Problem(
+            yield PlanProblem(
                 f"cluster {instance.cluster}",
                 Coded(
                     "lost-member-still-protected",

@@ -21,7 +21,7 @@ from etcd_component.plan.patroni.instructions import (
     setting_to_accept,
 )
 from etcd_component.plan.patroni.risk import Certain, Possible, Risk
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.acceptance import is_accepted
@@ -72,7 +72,7 @@ def deleted_clusters(stack: StackPlan) -> list[ClusterRecord]:
     return [each for each in records if not each.under_way & _NO_DELETION]
 
 
-def refuse_certain(stack: StackPlan) -> Iterator[Problem]:
+def refuse_certain(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse to cut off a live scope, unless its demotion is accepted or a pause suffices."""
     for plan in stack.clusters:
         for risk, scopes in _scopes_by_risk(stack, plan).items():
@@ -85,7 +85,7 @@ def refuse_certain(stack: StackPlan) -> Iterator[Problem]:
                 yield _too_early_refusal(plan, risk, exposed)
 
 
-def refuse_deletion_in_use(stack: StackPlan) -> Iterator[Problem]:
+def refuse_deletion_in_use(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse to delete a cluster while a scope depends on it."""
     for record in deleted_clusters(stack):
         seen = stack.observed.patroni.get(record.name)
@@ -106,7 +106,7 @@ def refuse_deletion_in_use(stack: StackPlan) -> Iterator[Problem]:
                 "{demotes}, because the cluster is deleted",
                 demotes=_describe_demotion(exposed),
             )
-            yield Problem(f"cluster {record.name}", text, by_hand(Action.UNDO_EDIT, advice))
+            yield PlanProblem(f"cluster {record.name}", text, by_hand(Action.UNDO_EDIT, advice))
         elif seen and (doubt := seen.reading.doubt):
             text = Coded(
                 "deletion-may-demote-primary",
@@ -114,10 +114,12 @@ def refuse_deletion_in_use(stack: StackPlan) -> Iterator[Problem]:
                 doubt=doubt,
             )
             check = by_hand(Action.DECIDE, "make sure that none does, or it loses its primary")
-            yield Problem(f"cluster {record.name}", text, check, is_warning=True, rank=Rank.URGENT)
+            yield PlanProblem(
+                f"cluster {record.name}", text, check, is_warning=True, rank=Rank.URGENT
+            )
 
 
-def warn_of_possible(stack: StackPlan) -> Iterator[Problem]:
+def warn_of_possible(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn of each risk that is not refused, with the steps that keep or restore the primary."""
     for plan in stack.clusters:
         for risk, scopes in _scopes_by_risk(stack, plan).items():
@@ -127,7 +129,7 @@ def warn_of_possible(stack: StackPlan) -> Iterator[Problem]:
                 yield replace(_warning(plan, text, advice), afterwards=left)
 
 
-def warn_of_unjudged(stack: StackPlan) -> Iterator[Problem]:
+def warn_of_unjudged(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn where the checks may have missed a scope."""
     for plan in stack.clusters:
         seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
@@ -175,9 +177,9 @@ def declares_patroni(plan: ClusterPlan) -> bool:
     return PATRONI in (*former, *(each.kind for each in plan.cluster.settings.clients))
 
 
-def _warning(plan: ClusterPlan, text: Coded, advice: str) -> Problem:
+def _warning(plan: ClusterPlan, text: Coded, advice: str) -> PlanProblem:
     remedy = by_hand(Action.DECIDE, advice + ".")
-    return Problem(
+    return PlanProblem(
         plan.place, text, remedy, is_warning=True, rank=Rank.URGENT, separator=_NEXT_LINE
     )
 
@@ -220,7 +222,7 @@ def _unprotected_scopes(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) 
 
 def _refusal(
     plan: ClusterPlan, steps: Instructions, risk: Certain, scopes: Sequence[Scope]
-) -> Problem:
+) -> PlanProblem:
     lines = steps.ways_around(risk, scopes)
     late = [name for each in scopes if each.is_paused for name in each.unpaused]
     if late and not risk.locked_out:
@@ -234,7 +236,7 @@ def _refusal(
     return _refusal_with_ways(plan, scopes, _describe_certain(risk, scopes), lines)
 
 
-def _too_early_refusal(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Problem:
+def _too_early_refusal(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> PlanProblem:
     way = Text("Take back this edit, run {pulumi:up} until it names no server, and repeat the edit")
     lines = [
         "these may still use that login:\n  " + join(_NEXT_LINE, risk.unverified),
@@ -251,7 +253,7 @@ def _too_early_refusal(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope
 
 def _refusal_with_ways(
     plan: ClusterPlan, scopes: Sequence[Scope], text: Coded, ways: Sequence[str]
-) -> Problem:
+) -> PlanProblem:
     """Return a refusal that names `ways` around the demotion, and how to accept it."""
     accept = setting_to_accept(
         (each.name for each in scopes), plan.cluster.settings.accept_demotion
@@ -260,7 +262,7 @@ def _refusal_with_ways(
     stays_paused = any(each.stays_paused for each in scopes)
     in_pause = ["A pause only defers the harm to the resume"] if stays_paused else []
     lines = [*ways, *note_blocked_recovery(plan), *in_pause, last]
-    return Problem(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
+    return PlanProblem(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
 
 
 def _warnings(

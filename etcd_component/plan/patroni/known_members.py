@@ -16,7 +16,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.discovery import discovery_seconds
@@ -108,7 +108,7 @@ def longest_wait(
     return max(waits, key=lambda each: each.seconds, default=None)
 
 
-def warn_of_waits(stack: StackPlan) -> Iterator[Problem]:
+def warn_of_waits(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn in a preview of each wait that an earlier one does not cover."""
     for plan in stack.clusters:
         name = plan.cluster.name
@@ -123,7 +123,7 @@ def warn_of_waits(stack: StackPlan) -> Iterator[Problem]:
                 waited = max(waited, wait.seconds)
                 remedy = by_hand(Action.DECIDE, wait.advice + ".")
                 rank = Rank.WARNING if wait.seconds else Rank.URGENT
-                yield Problem(
+                yield PlanProblem(
                     plan.place, wait.text, remedy, is_warning=True, rank=rank, separator=".\n  "
                 )
 

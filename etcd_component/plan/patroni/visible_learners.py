@@ -13,7 +13,7 @@ from etcd_component.plan.delivery import tokens
 from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan, names_of
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni import learners
@@ -31,7 +31,7 @@ def needs_member_list(stack: StackPlan, plan: ClusterPlan) -> bool:
     return is_worthwhile and bool(_find_stopping_voters(stack, plan))
 
 
-def warn_before_voter_stops(stack: StackPlan) -> Iterator[Problem]:
+def warn_before_voter_stops(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn of each learner that Patroni can still pick when the update stops a voter."""
     for plan in stack.clusters:
         seen = stack.observed.patroni.get(plan.cluster.name)
@@ -42,7 +42,7 @@ def warn_before_voter_stops(stack: StackPlan) -> Iterator[Problem]:
                 yield _build_warning(plan, learner, voters)
 
 
-def _build_warning(plan: ClusterPlan, learner: ObservedMember, voters: list[str]) -> Problem:
+def _build_warning(plan: ClusterPlan, learner: ObservedMember, voters: list[str]) -> PlanProblem:
     text = Coded(
         "patroni-can-pick-learner",
         "this update stops {voters} while Patroni can pick the learner {learner}. {consequence}",
@@ -51,7 +51,7 @@ def _build_warning(plan: ClusterPlan, learner: ObservedMember, voters: list[str]
         consequence=learners.CONSEQUENCE,
     )
     lasting = _advise_if_lasting(plan, learner)
-    return Problem(
+    return PlanProblem(
         plan.place,
         text,
         lasting or by_hand(Action.DECIDE, _advise_on_order(plan, learner)),

@@ -12,7 +12,7 @@ from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan.pki import ca_renewal, cas_in_use, rotation_steps
 from etcd_component.plan.pki.types import RotationPlan
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.pki import PkiRecord
 
@@ -59,7 +59,7 @@ def skips_steps(plan: ClusterPlan) -> bool:
     )
 
 
-def refuse_skipped_steps(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_skipped_steps(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse an edit that skips steps of a rotation, and name all of them."""
     cluster = plan.cluster
     if not skips_steps(plan):
@@ -68,15 +68,15 @@ def refuse_skipped_steps(plan: ClusterPlan) -> Iterator[Problem]:
     if early_signer and cluster.settings.keeps_certificates and cluster.settings.issuer != 1:
         yield _issuer_change_problem(plan)
     elif text := early_signer or _why_removal_is_early(plan):
-        yield Problem(plan.place, text, rotation_steps.advise(plan, may_sign=_may_sign(plan)))
+        yield PlanProblem(plan.place, text, rotation_steps.advise(plan, may_sign=_may_sign(plan)))
 
 
-def refuse_dropping_first_ca(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_dropping_first_ca(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse to drop the protected CA of an unfinished creation. Pulumi would refuse that too."""
     pki, kept = plan.previous.pki, {each.number for each in plan.pki.trust.generated}
     for number in () if pki.is_certified else pki.protected_cas:
         if number not in kept:
-            yield Problem(
+            yield PlanProblem(
                 plan.place,
                 Coded(
                     "first-ca-protected",
@@ -142,8 +142,8 @@ def _why_removal_is_early(plan: ClusterPlan) -> Coded | None:
     )
 
 
-def _issuer_change_problem(plan: ClusterPlan) -> Problem:
-    return Problem(
+def _issuer_change_problem(plan: ClusterPlan) -> PlanProblem:
+    return PlanProblem(
         plan.place,
         Coded(
             "client-issuer-changed",

@@ -11,7 +11,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Client, Cluster
 from etcd_component.plan.pki.types import RevocationPlan
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.pki import PkiRecord
@@ -56,7 +56,7 @@ def label(client: str, serials: Sequence[str]) -> str:
     return f"{client}:ended-{len(serials)}"
 
 
-def warn_of_unknown_generations(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_of_unknown_generations(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Warn of revoked generations that revoke nothing, although their certificates may be valid."""
     for name, number, is_known in _revoked_generations(plan.previous, plan.cluster):
         if not is_known and plan.pki.revocations.may_miss_certificates:
@@ -64,7 +64,7 @@ def warn_of_unknown_generations(plan: ClusterPlan) -> Iterator[Problem]:
                 "If there is one, add its serial number to {etcd_revoked}, or rotate the CA. Then"
                 " delete the entry"
             )
-            yield Problem(
+            yield PlanProblem(
                 plan.place,
                 Coded(
                     "revoked-generation-unknown",

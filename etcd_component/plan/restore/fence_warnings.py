@@ -8,7 +8,7 @@ from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.model.words import join_words
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import LeftBehind
@@ -19,7 +19,7 @@ _ADVICE = (
 )
 
 
-def warn_if_weakened(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_if_weakened(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Warn if the cluster has left machines behind, and this update affects their fence."""
     machines = plan.fencing.left_behind
     if machines and (effects := [*_effects(plan, machines)]):
@@ -36,7 +36,7 @@ def warn_if_weakened(plan: ClusterPlan) -> Iterator[Problem]:
             ". To forget a machine that is wiped, see"
             " `etcd-cluster help missed-restore/forget-a-machine-that-is-wiped`"
         )
-        yield Problem("", text, remedy, is_warning=True, rank=Rank.URGENT, separator=" ")
+        yield PlanProblem("", text, remedy, is_warning=True, rank=Rank.URGENT, separator=" ")
 
 
 def warn_of_destroy(previous: ClusterRecord) -> Iterator[str]:

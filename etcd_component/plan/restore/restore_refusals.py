@@ -8,14 +8,14 @@ from etcd_component.advice.text import Text
 from etcd_component.model import Restore
 from etcd_component.model.words import join_words
 from etcd_component.plan.observations import SnapshotFile
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.restore import fencing
 from etcd_component.plan.types import ClusterPlan, RestorePlan, StackPlan
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.restore.restoring import find_quota_problem
 
 
-def refuse_unsafe(stack: StackPlan) -> Iterator[Problem]:
+def refuse_unsafe(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse a restore that could replace the wrong data, or only that of some members."""
     for plan in stack.clusters if stack.run.can_check_restores else ():
         if plan.restore:
@@ -25,12 +25,12 @@ def refuse_unsafe(stack: StackPlan) -> Iterator[Problem]:
             yield from fencing.refuse_return_with_former_data(plan)
 
 
-def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]:
+def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[PlanProblem]:
     wanted, number = restore.wanted, restore.wanted.number
     if wanted.rm_former_data:
         last = plan.previous.restored
         older = f"to delete the data from before restore {last}, set number: {last}; "
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "former-data-deleted-too-early",
@@ -53,7 +53,7 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]
     # machine.
     for instance in plan.cluster.instances:
         if instance.lost and plan.previous.instance(instance.name).restore.prepared == number:
-            yield Problem(
+            yield PlanProblem(
                 plan.place,
                 Coded(
                     "restore-seed-lost",
@@ -65,7 +65,7 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]
             )
     # The first seed may have switched to the restored data, and would go on serving it.
     if (seed := restore.begun_at) and wanted.survivor not in {"", seed}:
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "restore-seed-changed",
@@ -78,7 +78,7 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]
         )
     present = [instance.name for instance in plan.cluster.present]
     if wanted.survivor and wanted.survivor not in present:
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "restore-survivor-unavailable",
@@ -89,7 +89,7 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Problem]
         )
 
 
-def _refuse_used_number(plan: ClusterPlan) -> Iterator[Problem]:
+def _refuse_used_number(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse a restore whose number was already used."""
     wanted, last, source = (
         plan.cluster.settings.restore,
@@ -99,7 +99,7 @@ def _refuse_used_number(plan: ClusterPlan) -> Iterator[Problem]:
     if wanted and not (
         wanted.number == last and (wanted.rm_former_data or wanted.source == source)
     ):
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "restore-number-used",
@@ -114,7 +114,7 @@ def _refuse_used_number(plan: ClusterPlan) -> Iterator[Problem]:
         )
 
 
-def refuse_unusable_snapshot(stack: StackPlan) -> Iterator[Problem]:
+def refuse_unusable_snapshot(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse a local snapshot that cannot be restored, before it is uploaded."""
     for name, file in stack.observed.snapshots.items():
         plan = stack.cluster(name)
@@ -123,7 +123,7 @@ def refuse_unusable_snapshot(stack: StackPlan) -> Iterator[Problem]:
             text = Coded(
                 "snapshot-file-unusable", "{etcd_restore}: {problem}", problem=fault.problem
             )
-            yield Problem(plan.place, text, fault.fix)
+            yield PlanProblem(plan.place, text, fault.fix)
 
 
 def _fault(file: SnapshotFile, wanted: Restore, quota: int) -> MachineFinding | None:
@@ -159,7 +159,7 @@ def _fault(file: SnapshotFile, wanted: Restore, quota: int) -> MachineFinding | 
     return find_quota_problem(file.name, file.size, quota)
 
 
-def refuse_if_done_elsewhere(stack: StackPlan) -> Iterator[Problem]:
+def refuse_if_done_elsewhere(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse to begin a restore on one node when others have done it: two clusters would serve."""
     for plan in stack.clusters:
         if not (plan.restore and plan.restore.wanted.done_on):
@@ -177,4 +177,6 @@ def refuse_if_done_elsewhere(stack: StackPlan) -> Iterator[Problem]:
                 seed=seed,
             )
             number = Edit("etcd_restore.number", wanted.last_on_nodes + 1)
-            yield Problem(plan.place, text, Remedy("set {number} to restore again", number=number))
+            yield PlanProblem(
+                plan.place, text, Remedy("set {number} to restore again", number=number)
+            )

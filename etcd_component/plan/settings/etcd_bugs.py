@@ -12,7 +12,7 @@ from etcd_component.etcd_api.auth import NO_END, declared_name
 from etcd_component.model import ROOT, Cluster, Settings, User, releases
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.words import join_words
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.machine.finding import MachineFinding
 
@@ -20,7 +20,7 @@ _NAMED = 5
 """A message names at most this many users."""
 
 
-def refuse_patroni_lockout(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_patroni_lockout(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse an update that would take the member list away from Patroni.
 
     A cluster that has the fault already only gets a warning, so that it can still be repaired, and
@@ -36,7 +36,7 @@ def refuse_patroni_lockout(plan: ClusterPlan) -> Iterator[Problem]:
     former_roles = previous.declared.get("users", {})
     loses_root = any(ROOT in former_roles.get(name, ()) for name in _patroni_users(settings))
     if settings.version not in running or loses_root or previous.adoption.is_auth_off:
-        yield Problem.from_finding(plan.place, locked_out)
+        yield PlanProblem.from_finding(plan.place, locked_out)
 
 
 def check_adoption(settings: Settings) -> None:
@@ -76,7 +76,7 @@ def _find_patroni_lockout(settings: Settings) -> MachineFinding | None:
     )
 
 
-def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Warn once of all faults that affect a user, and name the upgrade that ends them."""
     cluster = plan.cluster
     settings = cluster.settings
@@ -97,7 +97,7 @@ def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[Problem]:
         version=settings.version,
         faults=join(". It also ", faults),
     )
-    yield Problem(
+    yield PlanProblem(
         plan.place,
         text,
         by_hand(Action.OTHER, advice),
@@ -107,7 +107,7 @@ def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[Problem]:
     )
 
 
-def warn_of_default_release(stack: StackPlan) -> Iterator[Problem]:
+def warn_of_default_release(stack: StackPlan) -> Iterator[PlanProblem]:
     """Recommend a release for new clusters without `etcd_version`, unless a bug is reported."""
     clusters = [
         plan.cluster
@@ -129,7 +129,7 @@ def warn_of_default_release(stack: StackPlan) -> Iterator[Problem]:
     )
     place = join_words(f"cluster {each.name}" for each in clusters)
     remedy = by_hand(Action.OTHER, advice)
-    yield Problem(place, text, remedy, is_warning=True, rank=Rank.MINOR, separator=". ")
+    yield PlanProblem(place, text, remedy, is_warning=True, rank=Rank.MINOR, separator=". ")
 
 
 def _describe_read_bug(cluster: Cluster) -> Iterator[str]:

@@ -11,7 +11,7 @@ from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.model.zones import Zones
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.settings.types import ZonesPlan
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
@@ -33,10 +33,10 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> ZonesPlan:
     )
 
 
-def warn_of_unreached_members(plan: ClusterPlan) -> Iterator[Problem]:
+def warn_of_unreached_members(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Warn of the machines that keep their former preference, because they are down."""
     if missed := [each.name for each in plan.cluster.instances if each.keeps_preference]:
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "leader-preference-not-delivered",

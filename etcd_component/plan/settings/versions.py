@@ -4,14 +4,14 @@ from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
 from etcd_component.model.words import join_words
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.members import version as decide
 from etcd_component.shared.observation.member import ObservedMember
 
 
-def refuse_unsupported_change(plan: ClusterPlan) -> Iterator[Problem]:
+def refuse_unsupported_change(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse a change that the agent's rule would refuse, given the versions in the state."""
     if plan.restore:
         return  # All members of a restored cluster start with the declared version.
@@ -31,7 +31,7 @@ def refuse_unsupported_change(plan: ClusterPlan) -> Iterator[Problem]:
     # One reason is enough: the update stops at the first member that refuses.
     if objection := next(filter(None, map(_objection, changes)), None):
         versions = join_words(sorted({running[each] for each in changing}))
-        yield Problem(
+        yield PlanProblem(
             plan.place,
             Coded(
                 "version-change-unsupported",

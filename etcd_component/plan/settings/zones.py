@@ -12,13 +12,13 @@ from etcd_component.model import Cluster
 from etcd_component.model.suggestions import hint
 from etcd_component.model.words import join_words
 from etcd_component.model.zones import Zones
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 
 _ENOUGH_ZONES = 3
 
 
-def warn_of_weak_layout(stack: StackPlan) -> Iterator[Problem]:
+def warn_of_weak_layout(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn of the weaknesses of the layout that the update leaves.
 
     None of them is a refusal: the repair after the loss of a zone passes through such layouts.
@@ -32,12 +32,14 @@ def warn_of_weak_layout(stack: StackPlan) -> Iterator[Problem]:
         yield from (each for each in found if not has_placeholder(each.text + each.remedy))
 
 
-def _warning(plan: ClusterPlan, text: Coded, advice: str, separator: str = "; ") -> Problem:
+def _warning(plan: ClusterPlan, text: Coded, advice: str, separator: str = "; ") -> PlanProblem:
     remedy = by_hand(Action.OTHER, advice)
-    return Problem(plan.place, text, remedy, is_warning=True, rank=Rank.MINOR, separator=separator)
+    return PlanProblem(
+        plan.place, text, remedy, is_warning=True, rank=Rank.MINOR, separator=separator
+    )
 
 
-def _check_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
+def _check_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[PlanProblem]:
     cluster = plan.cluster
     voters = [each.name for each in cluster.voters]
     staying = {each.name for each in cluster.present}
@@ -71,7 +73,9 @@ def _check_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
         yield _warning(plan, text, Text("Set it on all {hosts}"), ". ")
 
 
-def _check_names(plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]) -> Iterator[Problem]:
+def _check_names(
+    plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]
+) -> Iterator[PlanProblem]:
     for first, second in combinations(zones.names(zones.by_instance), 2):
         if first.lower() == second.lower():
             yield _warning(
@@ -104,7 +108,7 @@ def _check_names(plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]) -> 
             yield _warning(plan, text, Text("give both the same {etcd_zone}"))
 
 
-def _check_leader_zone(plan: ClusterPlan, zones: Zones) -> Iterator[Problem]:
+def _check_leader_zone(plan: ClusterPlan, zones: Zones) -> Iterator[PlanProblem]:
     voters = [each.name for each in plan.cluster.voters]
     if not zones.leader or zones.preferred_leaders(voters):
         return

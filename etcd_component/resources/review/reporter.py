@@ -22,7 +22,7 @@ from etcd_component.plan.engine.replace_option import RefusedReplacement
 from etcd_component.plan.monitor.build import plan_monitor
 from etcd_component.plan.monitor.types import MonitorPlan
 from etcd_component.plan.patroni import demotions
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import already_done, dependent_units, drift_warnings, removals, zones
 from etcd_component.preview.changes.adoption import describe_settings, describe_takeover
@@ -59,10 +59,10 @@ class Reporter:
         """Show a message after `words` has rewritten it."""
         display.show(message.map_texts(self.words))
 
-    def warn(self, *messages: str | Problem) -> None:
+    def warn(self, *messages: str | PlanProblem) -> None:
         """Show each message as a warning."""
         for each in messages:
-            self.show(each.as_message() if isinstance(each, Problem) else Message(each))
+            self.show(each.as_message() if isinstance(each, PlanProblem) else Message(each))
 
     def show_settings_warnings(self, plan: StackPlan) -> None:
         """Show the warnings about the settings, which recur until the settings are edited."""

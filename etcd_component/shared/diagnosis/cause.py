@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Cause:
+class DiagnosedCause:
     """What the readings show to be wrong."""
 
     type: FindingType
@@ -45,12 +45,14 @@ class Cause:
 
 def member_cause(
     type_: FindingType, name: str, problem: str, remedy: Remedy, trouble: Trouble | None = None
-) -> Cause:
+) -> DiagnosedCause:
     """Return a cause on one machine, which explains the symptoms of that machine's member."""
-    return Cause(type_, problem, remedy, name, (name,), trouble)
+    return DiagnosedCause(type_, problem, remedy, name, (name,), trouble)
 
 
-def explain_symptom(causes: Sequence[Cause], symptom: str, *, is_certain: bool = True) -> str:
+def explain_symptom(
+    causes: Sequence[DiagnosedCause], symptom: str, *, is_certain: bool = True
+) -> str:
     """Return the message of a failed step: the causes, the symptom, and the causes' fixes."""
     return Text(
         "{causes}. {link}: {symptom}. Fix: {fixes}; then run this again",

@@ -9,18 +9,18 @@ from etcd_component.shared.diagnosis import clocks, disks, network, processes
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
-    from etcd_component.shared.diagnosis.cause import Cause
+    from etcd_component.shared.diagnosis.cause import DiagnosedCause
     from etcd_component.shared.diagnosis.readings import Readings
 
 
 def _per_machine(
-    rule: Callable[[str, Readings], Iterable[Cause]],
-) -> Callable[[Mapping[str, Readings]], Iterable[Cause]]:
+    rule: Callable[[str, Readings], Iterable[DiagnosedCause]],
+) -> Callable[[Mapping[str, Readings]], Iterable[DiagnosedCause]]:
     """Turn a rule about one machine into a rule about all machines."""
     return lambda nodes: (cause for name, seen in nodes.items() for cause in rule(name, seen))
 
 
-RULES: tuple[Callable[[Mapping[str, Readings]], Iterable[Cause]], ...] = (
+RULES: tuple[Callable[[Mapping[str, Readings]], Iterable[DiagnosedCause]], ...] = (
     _per_machine(disks.find_failure),
     _per_machine(disks.find_full_disk),
     _per_machine(disks.find_slow_flushes),
@@ -35,7 +35,7 @@ RULES: tuple[Callable[[Mapping[str, Readings]], Iterable[Cause]], ...] = (
 """The rules in order: a cause comes before those that may follow from it."""
 
 
-def diagnose(nodes: Mapping[str, Readings]) -> list[Cause]:
+def diagnose(nodes: Mapping[str, Readings]) -> list[DiagnosedCause]:
     """Return the causes that the readings show. `nodes` maps instances to their readings.
 
     The status passes all inspected nodes. The preflight and a step pass only their own node.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.shared.diagnosis.cause import Cause
+from etcd_component.shared.diagnosis.cause import DiagnosedCause
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.diagnosis.machine_readings import Clock
 
@@ -24,7 +24,7 @@ _OF_THE_READER = Clock()
 """The clock of the machine that collects the readings. Its offset is 0 by definition."""
 
 
-def find_skew(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
+def find_skew(nodes: Mapping[str, Readings]) -> Iterator[DiagnosedCause]:
     """Yield a cause for each node whose clock is skewed.
 
     The reference is the clock of the machine that collects the readings. A node that agrees with
@@ -44,7 +44,7 @@ def find_skew(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
             side = "ahead of" if lead > 0 else "behind"
             problem = f"its clock is at least {int(abs(lead))} s {side} that of {apart[0]}"
             fix = f"synchronise the clock of {name}, for example with chrony"
-            yield Cause(CLOCK_SKEW, problem, by_hand(Action.SET_CLOCK, fix, name), name)
+            yield DiagnosedCause(CLOCK_SKEW, problem, by_hand(Action.SET_CLOCK, fix, name), name)
 
 
 def _lead(first: Clock, second: Clock) -> float:

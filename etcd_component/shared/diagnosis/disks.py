@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.shared.diagnosis.cause import Cause, member_cause
+from etcd_component.shared.diagnosis.cause import DiagnosedCause, member_cause
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.shared.io.write_errors import advise_on_inodes
 from etcd_component.shared.operations.operations import Trouble
@@ -72,7 +72,7 @@ _LEAST_EVIDENCE = 1.0
 _SLOW_TRIAL_MS = 10.0
 
 
-def find_failure(name: str, seen: Readings) -> Iterator[Cause]:
+def find_failure(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
     """Yield a cause if the disk hangs, has I/O errors, is read-only or is over its quota."""
     disk, words = seen.data_disk, seen.ending.last_words
     it = f"the disk of {disk.directory or 'the data'} on {name}"
@@ -94,7 +94,7 @@ def find_failure(name: str, seen: Readings) -> Iterator[Cause]:
         yield member_cause(DISK_QUOTA, name, problem, by_hand(Action.OTHER, fix, name))
 
 
-def find_full_disk(name: str, seen: Readings) -> Iterator[Cause]:
+def find_full_disk(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
     """Yield a cause for each disk without the space or the inodes for etcd's next log file."""
     if seen.data_disk.error:
         return  # The free space of a disk with errors is unknown.
@@ -114,7 +114,7 @@ def find_full_disk(name: str, seen: Readings) -> Iterator[Cause]:
             yield member_cause(DISK_FULL, name, problem, remedy, Trouble.DISK_FULL)
 
 
-def find_slow_flushes(name: str, seen: Readings) -> Iterator[Cause]:
+def find_slow_flushes(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
     """Yield a cause if the running etcd's flushes are slow at present."""
     flushes = seen.flushes
     if seen.process.is_suspended or seen.process.is_frozen or seen.data_disk.silence:
@@ -130,12 +130,12 @@ def find_slow_flushes(name: str, seen: Readings) -> Iterator[Cause]:
     )
     remedy = by_hand(Action.SPEED_UP_DISK, fix, name)
     if each < _HARMFUL_FLUSH:
-        yield Cause(DISK_SLOW, problem, remedy, name, is_note=True)
+        yield DiagnosedCause(DISK_SLOW, problem, remedy, name, is_note=True)
     else:
         yield member_cause(DISK_SLOW, name, problem, remedy, Trouble.SLOW_DISK)
 
 
-def find_bad_trial_write(name: str, seen: Readings) -> Iterator[Cause]:
+def find_bad_trial_write(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
     """Yield a cause if the preflight's trial write failed or was slow. That needs no etcd."""
     trial = seen.trial_write
     if trial.lacks_inodes:
@@ -153,4 +153,4 @@ def find_bad_trial_write(name: str, seen: Readings) -> Iterator[Cause]:
             " write; etcd needs less than 10 ms"
         )
         remedy = by_hand(Action.SPEED_UP_DISK, "use an SSD, or expect leader elections", name)
-        yield Cause(DISK_SLOW, problem, remedy, name, is_note=True)
+        yield DiagnosedCause(DISK_SLOW, problem, remedy, name, is_note=True)

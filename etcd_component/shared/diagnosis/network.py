@@ -17,16 +17,16 @@ from etcd_component.shared.diagnosis.network_causes import Fault
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-    from etcd_component.shared.diagnosis.cause import Cause
+    from etcd_component.shared.diagnosis.cause import DiagnosedCause
     from etcd_component.shared.diagnosis.links import Link, Network
     from etcd_component.shared.diagnosis.readings import Readings
 
-    _Kind = Callable[[str, Sequence[Fault]], Cause]
+    _Kind = Callable[[str, Sequence[Fault]], DiagnosedCause]
 
 _OF_NAMES = (causes.no_name_server, causes.wrong_name)
 
 
-def find_causes(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
+def find_causes(nodes: Mapping[str, Readings]) -> Iterator[DiagnosedCause]:
     """Yield the causes in the network.
 
     In a preflight they are only notes, because the other machines may not be ready yet.
@@ -37,7 +37,7 @@ def find_causes(nodes: Mapping[str, Readings]) -> Iterator[Cause]:
         yield replace(cause, is_note=True) if is_preflight else cause
 
 
-def causes_in(networks: Mapping[str, Network]) -> Iterator[Cause]:
+def causes_in(networks: Mapping[str, Network]) -> Iterator[DiagnosedCause]:
     """Yield one cause for each kind of fault and each machine on which to look for it."""
     faults = dict(_faults(networks))
     for name, network in networks.items():
@@ -55,13 +55,13 @@ def causes_in(networks: Mapping[str, Network]) -> Iterator[Cause]:
     yield from _group_into_causes(faults)
 
 
-def causes_among_running(name: str, failed: Sequence[Link]) -> list[Cause]:
+def causes_among_running(name: str, failed: Sequence[Link]) -> list[DiagnosedCause]:
     """Return the causes of one member's failed links to members that are known to serve."""
     faults = {Fault(name, link): _classify_alone(link) or causes.closed_port for link in failed}
     return [*_group_into_causes(faults)]
 
 
-def _group_into_causes(faults: Mapping[Fault, _Kind]) -> Iterator[Cause]:
+def _group_into_causes(faults: Mapping[Fault, _Kind]) -> Iterator[DiagnosedCause]:
     groups: dict[tuple[_Kind, str], list[Fault]] = {}
     for fault, kind in faults.items():
         alike = [each for each in faults if faults[each] is kind]

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis import links
-from etcd_component.shared.diagnosis.cause import Cause
+from etcd_component.shared.diagnosis.cause import DiagnosedCause
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
 from etcd_component.shared.operations.operations import Trouble
 
@@ -83,16 +83,16 @@ class Fault(NamedTuple):
         return frozenset((self.source, self.link.name))
 
 
-def cut_off(name: str, faults: Sequence[Fault]) -> Cause:
+def cut_off(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a leaderless member that reaches no peer, and that no peer reaches."""
     fix = _advise_on_network(name, faults)
     outward = [each for each in faults if each.source == name] or faults
     problem = f"{name} is cut off from its peers: {_describe_links(outward)}"
     remedy = by_hand(Action.MEND_NETWORK, fix, name)
-    return Cause(CUT_OFF, problem, remedy, name, (name,), Trouble.CUT_OFF)
+    return DiagnosedCause(CUT_OFF, problem, remedy, name, (name,), Trouble.CUT_OFF)
 
 
-def cut_off_or_alone(name: str, faults: Sequence[Fault]) -> Cause:
+def cut_off_or_alone(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a member that is cut off, or whose peers' machines are all down."""
     problem = (
         f"{name} is cut off from its peers, or their machines are down: {_describe_links(faults)}"
@@ -100,10 +100,10 @@ def cut_off_or_alone(name: str, faults: Sequence[Fault]) -> Cause:
     fix = Text(
         "restore its network or start those machines; {etcd-cluster:status} tells which is needed"
     )
-    return Cause(CUT_OFF, problem, by_hand(Action.DECIDE, fix), name, is_one_sided=True)
+    return DiagnosedCause(CUT_OFF, problem, by_hand(Action.DECIDE, fix), name, is_one_sided=True)
 
 
-def lost_address(name: str, host: str) -> Cause:
+def lost_address(name: str, host: str) -> DiagnosedCause:
     """Return the cause for a member whose machine no longer has the member's address."""
     problem = f"{name} is cut off from its peers: no interface of its machine has {host}"
     fix = Text(
@@ -112,10 +112,10 @@ def lost_address(name: str, host: str) -> Cause:
         name=name,
         address=host,
     )
-    return Cause(CUT_OFF, problem, by_hand(Action.DECIDE, fix, name), name, (name,))
+    return DiagnosedCause(CUT_OFF, problem, by_hand(Action.DECIDE, fix, name), name, (name,))
 
 
-def silent_machine(name: str, faults: Sequence[Fault]) -> Cause:
+def silent_machine(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a machine that does not reply, and may be off."""
     listed = ", ".join(
         f"{link.name} at {link.host} port {link.port} ({link.words})" for _, link, _ in faults
@@ -125,10 +125,10 @@ def silent_machine(name: str, faults: Sequence[Fault]) -> Cause:
         "if that machine is up, open the ports there " + _describe_how_to_open(faults),
     )
     problem = f"this machine cannot reach {listed}"
-    return Cause(PEER_UNREACHABLE, problem, fix, name, is_note=True, is_one_sided=True)
+    return DiagnosedCause(PEER_UNREACHABLE, problem, fix, name, is_note=True, is_one_sided=True)
 
 
-def closed_port(name: str, faults: Sequence[Fault]) -> Cause:
+def closed_port(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a firewall that blocks new connections to a machine that is up."""
     fix = Text(
         "open {ports} on {name} {how}",
@@ -139,7 +139,7 @@ def closed_port(name: str, faults: Sequence[Fault]) -> Cause:
     return _blocked_cause(PORT_CLOSED, name, faults, Action.OPEN_PORT, fix)
 
 
-def outgoing_rule(name: str, faults: Sequence[Fault]) -> Cause:
+def outgoing_rule(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a machine whose own firewall blocks its outgoing connections."""
     fix = (
         f"allow outgoing connections to {_ports(faults)} in the firewall of {name}"
@@ -148,13 +148,13 @@ def outgoing_rule(name: str, faults: Sequence[Fault]) -> Cause:
     return _blocked_cause(PORT_CLOSED, name, faults, Action.OPEN_PORT, fix)
 
 
-def unreachable_machine(name: str, faults: Sequence[Fault]) -> Cause:
+def unreachable_machine(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a machine that is known to be up, but does not reply."""
     fix = _advise_on_network(name, faults)
     return _blocked_cause(PEER_UNREACHABLE, name, faults, Action.MEND_NETWORK, fix)
 
 
-def unreachable_but_connected(name: str, faults: Sequence[Fault]) -> Cause:
+def unreachable_but_connected(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a machine that does not reply, but still has a connection with etcd.
 
     That connection is weak evidence that the machine is up, because it outlives a machine by some
@@ -175,7 +175,7 @@ def _advise_on_network(name: str, faults: Sequence[Fault]) -> str:
 
 def _blocked_cause(
     type_: FindingType, name: str, faults: Sequence[Fault], action: Action, fix: str
-) -> Cause:
+) -> DiagnosedCause:
     effect = "an update cannot check the members"
     if any(each.link.is_peer_port for each in faults):
         effect = "a member that starts may not get back into the cluster"
@@ -183,7 +183,7 @@ def _blocked_cause(
     return _cause(type_, name, faults, problem, action, fix)
 
 
-def no_name_server(name: str, faults: Sequence[Fault]) -> Cause:
+def no_name_server(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a machine whose name server fails or times out.
 
     That says nothing about whether the names themselves are correct.
@@ -197,7 +197,7 @@ def no_name_server(name: str, faults: Sequence[Fault]) -> Cause:
     return _cause(NAME_SERVER, name, faults, problem, Action.MEND_NETWORK, fix)
 
 
-def wrong_name(name: str, faults: Sequence[Fault]) -> Cause:
+def wrong_name(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a member's name that another machine resolves wrongly or not at all."""
     seen = (
         f"{name} cannot reach {link.name}: {link.host} resolves to {link.address} on {name}, but to"
@@ -212,7 +212,7 @@ def wrong_name(name: str, faults: Sequence[Fault]) -> Cause:
     return _cause(PEER_NAME, name, faults, problem, Action.MEND_NETWORK, fix)
 
 
-def small_mtu(name: str, faults: Sequence[Fault]) -> Cause:
+def small_mtu(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a path that delivers small packets and silently drops large ones."""
     mtu = min((each.link.mtu for each in faults if each.link.mtu), default=0)
     lost = f"packets above {mtu} bytes" if mtu else "large packets"
@@ -230,7 +230,7 @@ def small_mtu(name: str, faults: Sequence[Fault]) -> Cause:
     return _cause(MTU, name, faults, problem, Action.MEND_NETWORK, fix)
 
 
-def foreign_listener(name: str, faults: Sequence[Fault]) -> Cause:
+def foreign_listener(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for another program that answers at a member's peer URL."""
     link = faults[0].link
     problem = f"another program answers in the place of {name}: {_describe_links(faults)}"
@@ -240,10 +240,10 @@ def foreign_listener(name: str, faults: Sequence[Fault]) -> Cause:
         f" {link.address}"
     )
     remedy = by_hand(Action.OTHER, fix, name)
-    return Cause(PEER_FOREIGN, problem, remedy, name, (name,))
+    return DiagnosedCause(PEER_FOREIGN, problem, remedy, name, (name,))
 
 
-def tls_failure(name: str, faults: Sequence[Fault]) -> Cause:
+def tls_failure(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a failed TLS handshake.
 
     The remedy points to the far end's journal, because only that end knows why it rejected a
@@ -254,15 +254,17 @@ def tls_failure(name: str, faults: Sequence[Fault]) -> Cause:
         " certificate lacks, add that to {etcd_cert_names}",
         names=_join_with_and(each.link.name for each in faults),
     )
-    return Cause(PEER_TLS, _describe_links(faults), by_hand(Action.LOOK, look), name)
+    return DiagnosedCause(PEER_TLS, _describe_links(faults), by_hand(Action.LOOK, look), name)
 
 
 def _cause(
     type_: FindingType, name: str, faults: Sequence[Fault], problem: str, action: Action, fix: str
-) -> Cause:
+) -> DiagnosedCause:
     ends = sorted({end for each in faults if each.link.is_peer_port for end in each.ends})
     remedy = by_hand(action, fix, name)
-    return Cause(type_, problem, remedy, name, tuple(ends) or (name,), Trouble.PEER_PORT_CLOSED)
+    return DiagnosedCause(
+        type_, problem, remedy, name, tuple(ends) or (name,), Trouble.PEER_PORT_CLOSED
+    )
 
 
 def _describe_links(faults: Sequence[Fault]) -> str:

@@ -6,7 +6,7 @@ import re
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
-from etcd_component.shared.diagnosis.cause import Cause, member_cause
+from etcd_component.shared.diagnosis.cause import DiagnosedCause, member_cause
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.diagnosis.machine_readings import OUT_OF_MEMORY, SIGNALLED
 from etcd_component.shared.values.sizes import format_size
@@ -54,7 +54,7 @@ _RECENT = 3600
 """For how many seconds after a kill the status still notes it, although etcd runs again."""
 
 
-def find_suspension(name: str, seen: Readings) -> Iterator[Cause]:
+def find_suspension(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
     """Yield a cause if the process exists, but is frozen or stopped by a signal."""
     process = seen.process
     if process.is_frozen:
@@ -68,7 +68,7 @@ def find_suspension(name: str, seen: Readings) -> Iterator[Cause]:
     yield member_cause(ETCD_SUSPENDED, name, problem, remedy)
 
 
-def find_file_exhaustion(name: str, seen: Readings) -> Iterator[Cause]:
+def find_file_exhaustion(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
     """Yield a cause if the process cannot open another file or connection."""
     process, words = seen.process, seen.ending.last_words
     if process.file_limit and process.open_files >= process.file_limit - _RESERVED_FILES:
@@ -86,7 +86,7 @@ def find_file_exhaustion(name: str, seen: Readings) -> Iterator[Cause]:
     yield member_cause(OPEN_FILES, name, problem, by_hand(Action.OTHER, fix, name))
 
 
-def find_memory_exhaustion(name: str, seen: Readings) -> Iterator[Cause]:
+def find_memory_exhaustion(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
     """Yield a cause if the process lacks memory.
 
     The unit exempts etcd from the OOM killer, so a memory limit stalls etcd instead of killing it.
@@ -103,7 +103,7 @@ def find_memory_exhaustion(name: str, seen: Readings) -> Iterator[Cause]:
     yield member_cause(MEMORY_EXHAUSTED, name, f"out of memory: {evidence}", _more_memory(name))
 
 
-def find_exit_cause(name: str, seen: Readings) -> Iterator[Cause]:
+def find_exit_cause(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
     """Yield a cause if systemd has given up on etcd, or a note if etcd was recently killed."""
     ending = seen.ending
     # If etcd logged a fatal error, a reset of the start limit would only let it fail again.
@@ -121,7 +121,7 @@ def find_exit_cause(name: str, seen: Readings) -> Iterator[Cause]:
         remedy = (
             by_hand(Action.LOOK, look, name) if ending.kind == SIGNALLED else _more_memory(name)
         )
-        yield Cause(ETCD_KILLED, f"{ending}, and runs again", remedy, name, is_note=True)
+        yield DiagnosedCause(ETCD_KILLED, f"{ending}, and runs again", remedy, name, is_note=True)
 
 
 def _more_memory(name: str) -> Remedy:

@@ -25,7 +25,7 @@ class CauseScope(Enum):
     """
 
 
-class Symptom(Refusal):
+class SymptomRefusal(Refusal):
     """A refusal after which the agent runs the probes to find the cause.
 
     If the probes show a cause, its remedy replaces `advice`.

@@ -22,7 +22,7 @@ class MachineFinding:
 
 
 @dataclass(frozen=True)
-class Remark:
+class MachineWarning:
     """A warning that does not stop the run."""
 
     text: str

@@ -20,7 +20,7 @@ from etcd_component.shared.operations.operations import (
     Trouble,
     quorum_troubles,
 )
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from etcd_component.shared.space import quota
 
 if TYPE_CHECKING:
@@ -107,27 +107,27 @@ class Pass:
 
 
 @dataclass(frozen=True)
-class LacksVoter(Refuse):
+class LacksVoter(RefuseVerdict):
     """A refusal because another voter is down or unhealthy, so that waiting may help.
 
     `reason` is that voter's fault.
     """
 
-    decision: table.Decision
+    decision: table.OperationDecision
 
 
 @dataclass(frozen=True)
-class LacksSpace(Refuse):
+class LacksSpace(RefuseVerdict):
     """A refusal because the database or the disk is full, so that waiting does not help.
 
     `reason` includes the remedy.
     """
 
 
-def find_refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | None:
+def find_refusal(view: View, asked: Operation = Operation.RESTART) -> RefuseVerdict | None:
     """Return why the member may not stop now for a restart or defragmentation; None if it may."""
     if fault := _cluster_fault(view):
-        return Refuse(fault)
+        return RefuseVerdict(fault)
     if asked is Operation.RESTART and view.raises_quota:
         asked = Operation.RAISE_QUOTA
     voters = [other for other in view.others or () if other.is_voter]
@@ -139,7 +139,7 @@ def find_refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | N
     if (decision := table.decide_in_trouble(asked, troubles)).is_refused:
         return LacksVoter(faults[0], decision)
     if view.own is None:
-        return Refuse(
+        return RefuseVerdict(
             codes.Coded(
                 "not-in-member-list",
                 "{address} does not list {name} as a member",
@@ -151,7 +151,7 @@ def find_refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | N
     return LacksSpace(reason) if reason else None
 
 
-def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
+def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | RefuseVerdict:
     """Return the `find_refusal`, or else what the node must do before its member stops.
 
     All declared members have joined before the first rollout starts, so a learner that never
@@ -208,13 +208,15 @@ def choose_successor(voters: Sequence[Member]) -> Member | None:
     return min(voters, key=_number, default=None)
 
 
-def choose_healthy(members: Sequence[ObservedMember], leader: ObservedMember) -> Member | Refuse:
+def choose_healthy(
+    members: Sequence[ObservedMember], leader: ObservedMember
+) -> Member | RefuseVerdict:
     """Return the successor among `members`, or why none of them can take over from the leader."""
     voters = [each for each in members if each.is_voter]
     reason = text.join("; ", _faults(voters, leader)) or codes.Coded(
         "no-voter-in-zone", "the cluster lists no voter in that zone"
     )
-    return choose_successor(_select_healthy(voters, leader)) or Refuse(reason)
+    return choose_successor(_select_healthy(voters, leader)) or RefuseVerdict(reason)
 
 
 def _number(member: Member) -> tuple[bool, int]:

@@ -10,7 +10,7 @@ from etcd_component.advice import codes
 from etcd_component.etcd_api import quorum
 from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.shared.operations.verdict import Proceed, Refuse
+from etcd_component.shared.operations.verdict import Proceed, RefuseVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -45,12 +45,12 @@ class WayOfLeaving(Enum):
     """No cluster lists it, so it only stops."""
 
 
-def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
+def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | RefuseVerdict:
     """Return how the instance leaves, or why it cannot."""
     if seen.voters:
         return WayOfLeaving.THROUGH_VOTERS
     if seen.learners_only:
-        return Refuse(
+        return RefuseVerdict(
             codes.Coded(
                 "leave-of-only-voter",
                 "{name} cannot leave: it is the only voter. Nothing was removed",
@@ -59,7 +59,7 @@ def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
         )
     if seen.peers:
         lines = "\n".join(seen.peers)
-        return Refuse(
+        return RefuseVerdict(
             codes.Coded(
                 "leave-without-peers",
                 "{name} cannot leave: no other member answers, and only another member can remove"
@@ -70,7 +70,7 @@ def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
             )
         )
     if seen.has_joined and not seen.answers and not seen.peers_noted:
-        return Refuse(
+        return RefuseVerdict(
             codes.Coded(
                 "leave-without-peer-list",
                 "{name} cannot leave: it does not answer, and {peers_file}, the list of the other"
@@ -83,7 +83,7 @@ def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
             )
         )
     if seen.has_joined:
-        return Refuse(
+        return RefuseVerdict(
             codes.Coded(
                 "leave-of-only-member",
                 "{name} cannot leave: it is the only member, and removing it would end the"
@@ -95,20 +95,20 @@ def how_to_leave(seen: LeaveObservation) -> WayOfLeaving | Refuse:
     return WayOfLeaving.NEVER_JOINED
 
 
-def decide_leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Refuse:
+def decide_leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | RefuseVerdict:
     """Decide whether a member may leave, given the others' health. A refusal may be temporary."""
     if not own.is_voter:
         return Proceed()
     remaining = [other for other in others if other.is_voter]
     healthy = sum(other.healthy for other in remaining)
     if not remaining:
-        return Refuse(
+        return RefuseVerdict(
             codes.Coded("leave-before-promotion", "it is the only voter; promote a learner first")
         )
     if quorum.may_leave(len(remaining) + 1, healthy):
         return Proceed()
     unhealthy = [_describe(other) for other in remaining if not other.healthy]
-    return Refuse(
+    return RefuseVerdict(
         codes.Coded(
             "leave-breaks-quorum",
             "{quorum} of the {remaining} remaining voters must be healthy, but only {healthy} are"
@@ -121,7 +121,9 @@ def decide_leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proce
     )
 
 
-def decide_remove_lost(lost: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Refuse:
+def decide_remove_lost(
+    lost: ObservedMember, others: Sequence[ObservedMember]
+) -> Proceed | RefuseVerdict:
     """Decide whether a member whose machine is lost may be removed, given the others' health.
 
     The removal needs a quorum of all current voters, including the lost one.
@@ -131,7 +133,7 @@ def decide_remove_lost(lost: ObservedMember, others: Sequence[ObservedMember]) -
     count = len(voters) + (1 if lost.is_voter else 0)
     if quorum.may_remove(count, healthy):
         return Proceed()
-    return Refuse(
+    return RefuseVerdict(
         codes.Coded(
             "removal-without-quorum",
             "{quorum} of {voters} voters must be healthy, but only {healthy} are",

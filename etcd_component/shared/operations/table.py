@@ -42,7 +42,7 @@ _Message = TypeVar("_Message", Remedy, str)
 
 
 @dataclass(frozen=True)
-class Decision:
+class OperationDecision:
     """The table's decision on an operation."""
 
     outcome: Outcome = Outcome.GO_ON
@@ -78,38 +78,38 @@ class Decision:
 
 def decide(
     situation: Situation, asked: Operation, alongside: Collection[Operation] = ()
-) -> Decision:
+) -> OperationDecision:
     """Decide on an operation. `alongside` are all operations that the same update requests."""
     row = _find_row(situation, asked, alongside)
     if row is None:
         return _decide_alongside(situation, asked, alongside)
     if not row.ways:
-        return Decision(row.outcome, rule=row.name)
+        return OperationDecision(row.outcome, rule=row.name)
     ways = tuple(way for way in row.ways if admits(situation, way))
     if not ways and (blocked := first_operation_of(row.ways[0])):
         ways = decide(situation, blocked).ways
-    return Decision(row.outcome, row.reason, ways, row.name, row.clause)
+    return OperationDecision(row.outcome, row.reason, ways, row.name, row.clause)
 
 
-def decide_in_trouble(asked: Operation, troubles: Collection[Trouble]) -> Decision:
+def decide_in_trouble(asked: Operation, troubles: Collection[Trouble]) -> OperationDecision:
     """Decide for a check that sees troubles, but not the operations under way."""
     return decide(Situation(troubles=frozenset(troubles)), asked)
 
 
 def decide_during(
     half_done: Operation, asked: Operation, *, is_irreversible: bool = False
-) -> Decision:
+) -> OperationDecision:
     """Decide for a check that has found one operation half done, and sees nothing else."""
     found = frozenset({half_done})
     return decide(Situation(found, irreversible=found if is_irreversible else frozenset()), asked)
 
 
-def decide_in_one_update(asked: Operation, other: Operation) -> Decision:
+def decide_in_one_update(asked: Operation, other: Operation) -> OperationDecision:
     """Decide for a check that has found that one update begins both operations."""
     return decide(Situation(), asked, (other,))
 
 
-def decide_on_one_member(asked: Operation, other: Operation) -> Decision:
+def decide_on_one_member(asked: Operation, other: Operation) -> OperationDecision:
     """Decide for a node whose member would undergo both operations at once."""
     for row in ROWS:
         if (
@@ -117,8 +117,8 @@ def decide_on_one_member(asked: Operation, other: Operation) -> Decision:
             and row.when == (other,)
             and asked in row.operations
         ):
-            return Decision(row.outcome, rule=row.name)
-    return Decision()
+            return OperationDecision(row.outcome, rule=row.name)
+    return OperationDecision()
 
 
 def admits(situation: Situation, advice: Remedy) -> bool:
@@ -177,7 +177,7 @@ def _find_row(
 
 def _decide_alongside(
     situation: Situation, asked: Operation, alongside: Collection[Operation]
-) -> Decision:
+) -> OperationDecision:
     update = set(alongside)
     for row in ROWS:
         if not update.issuperset(row.when) or update.intersection(row.unless):
@@ -185,15 +185,15 @@ def _decide_alongside(
         if asked not in row.operations:
             continue
         if OperationStage.SAME_UPDATE in row.stages:
-            return Decision(row.outcome, row.reason, row.ways, row.name, row.clause)
+            return OperationDecision(row.outcome, row.reason, row.ways, row.name, row.clause)
         if OperationStage.BEGINNING in row.stages and {asked, *row.when}.isdisjoint(
             situation.under_way
         ):
             return _advise_separate_updates(row)
-    return Decision()
+    return OperationDecision()
 
 
-def _advise_separate_updates(row: TableRow) -> Decision:
+def _advise_separate_updates(row: TableRow) -> OperationDecision:
     (first,) = row.when
     assert isinstance(first, Operation)
     fix = Remedy(
@@ -203,4 +203,6 @@ def _advise_separate_updates(row: TableRow) -> Decision:
         first=first.noun,
         note=row.note,
     )
-    return Decision(row.outcome, f"the same update begins the {first.noun}", (fix,), row.name)
+    return OperationDecision(
+        row.outcome, f"the same update begins the {first.noun}", (fix,), row.name
+    )

@@ -21,7 +21,7 @@ class LeaveAlone:
 
 
 @dataclass(frozen=True)
-class Refuse:
+class RefuseVerdict:
     """The command is refused and nothing changes; `reason` says what to do."""
 
     reason: str
@@ -32,4 +32,4 @@ class Refuse:
         return codes.code_of(self.reason)
 
 
-Verdict = Union[Proceed, LeaveAlone, Refuse]
+Verdict = Union[Proceed, LeaveAlone, RefuseVerdict]

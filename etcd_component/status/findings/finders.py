@@ -38,7 +38,7 @@ from etcd_component.status.findings.postgres.etcd_faults import alarm_findings, 
 from etcd_component.status.findings.postgres.leaders import leader_findings
 from etcd_component.status.findings.postgres.missing_keys import reading_findings, unused_findings
 from etcd_component.status.findings.postgres.rejections import rejection_findings
-from etcd_component.status.results import Finding
+from etcd_component.status.results import StatusFinding
 
 
 class FinderStage(Enum):
@@ -85,7 +85,7 @@ class FinderStage(Enum):
     """The stage that runs once and last, because its advice refers to the other findings."""
 
 
-FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[Finding]], ...]] = {
+FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[StatusFinding]], ...]] = {
     FinderStage.HEALTH: (
         adoption_findings,
         clock_findings,
@@ -126,6 +126,6 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[Finding]], ...]] = {
 """The finders of each stage. Reports keep this order, but move causes or urgent findings up."""
 
 
-def find(stage: FinderStage, *arguments: object) -> list[Finding]:
+def find(stage: FinderStage, *arguments: object) -> list[StatusFinding]:
     """Return the findings of all functions of a stage."""
     return [finding for finder in FINDERS[stage] for finding in finder(*arguments)]

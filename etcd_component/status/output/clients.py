@@ -10,7 +10,7 @@ from etcd_component.status.findings.clients.rotations import UNFINISHED
 from etcd_component.status.output import table
 from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.output.repeats import without_repeats
-from etcd_component.status.results import ClientsReport, Finding, ServerRow
+from etcd_component.status.results import ClientsReport, ServerRow, StatusFinding
 
 _COLUMNS = ("client", "server", "program", "files", "cert expires")
 
@@ -30,7 +30,7 @@ def lines(report: ClientsReport, layout: TextLayout) -> Iterator[str]:
     if report.rows:
         yield ""
         yield from table.lines([_COLUMNS, *(_cells(row, report) for row in report.rows)])
-    alike: dict[str, list[Finding]] = {}
+    alike: dict[str, list[StatusFinding]] = {}
     for finding in without_repeats(report.findings):
         alike.setdefault(finding.problem, []).append(finding)
     if alike:

@@ -23,7 +23,7 @@ from etcd_component.status.findings.operations.unfinished import UNFINISHED
 from etcd_component.status.output import clients, fix_text, postgres, table, zones
 from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.output.repeats import steps_without_repeats, without_repeats
-from etcd_component.status.results import ExitStatus, Finding, PostgresReport, Report, Row
+from etcd_component.status.results import ExitStatus, PostgresReport, Report, Row, StatusFinding
 from etcd_component.status.triage import fix
 
 _COLUMNS = (
@@ -275,7 +275,7 @@ def _cluster_json(report: Report, exit_status: int) -> dict[str, Any]:
     }
 
 
-def _finding_json(finding: Finding, terms: Terms, subject: str = "member") -> dict[str, Any]:
+def _finding_json(finding: StatusFinding, terms: Terms, subject: str = "member") -> dict[str, Any]:
     return {
         "key": finding.key,
         subject: finding.member,

@@ -9,7 +9,7 @@ from etcd_component.model.words import some_of
 from etcd_component.shared.patroni.scope import Scope, Server
 from etcd_component.status.output import table
 from etcd_component.status.output.layout import TextLayout
-from etcd_component.status.results import Finding, PostgresReport, ScopeRow
+from etcd_component.status.results import PostgresReport, ScopeRow, StatusFinding
 
 _COLUMNS = ("scope", "leader", "timeline", "Patroni", "paused", "failsafe", "members")
 _MAX_ROWS, _MAX_FINDINGS = 6, 4
@@ -43,7 +43,7 @@ def lines(report: PostgresReport, layout: TextLayout, *, all_scopes: bool) -> It
         yield from _table(rows, None if all_scopes else layout.width, is_stale=is_stale)
     if more := len(report.rows) - len(rows):
         yield f"  and {more} more; --all-scopes lists all"
-    alike: dict[object, list[Finding]] = {}
+    alike: dict[object, list[StatusFinding]] = {}
     for number, finding in enumerate(report.findings):
         alike.setdefault(number if all_scopes else (finding.type, finding.note), []).append(finding)
     groups = [*alike.values()][: None if all_scopes else _MAX_FINDINGS]

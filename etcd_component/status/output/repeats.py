@@ -6,10 +6,12 @@ from dataclasses import replace
 from etcd_component.advice.remedy import NO_REMEDY, Manual, Remedy, Step
 from etcd_component.shared.diagnosis.finding_type import Trait
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
-from etcd_component.status.results import Finding, Report
+from etcd_component.status.results import Report, StatusFinding
 
 
-def without_repeats(findings: Sequence[Finding], listed: Sequence[Step] = ()) -> Iterator[Finding]:
+def without_repeats(
+    findings: Sequence[StatusFinding], listed: Sequence[Step] = ()
+) -> Iterator[StatusFinding]:
     """Merge equal findings whose type has the trait `PRINTED_ONCE`, and yield the others as is.
 
     A merged finding loses its remedy if the remedy's only step is among `listed`, the steps of the

@@ -9,10 +9,10 @@ from etcd_component.shared.diagnosis.finding_type import Condition, Trait
 from etcd_component.status.findings.machines.mounts import advise_mounting_first
 from etcd_component.status.findings.members.lost_writes import crashed_leaders, members_ahead
 from etcd_component.status.findings.nodes.units import UNIT_DOWN
-from etcd_component.status.results import ClusterView, Finding, RemedyKind, Row
+from etcd_component.status.results import ClusterView, RemedyKind, Row, StatusFinding
 
 
-def hide_by_lost_writes(view: ClusterView) -> Iterator[Finding]:
+def hide_by_lost_writes(view: ClusterView) -> Iterator[StatusFinding]:
     """Omit the crashes caused by a member that has writes which the others lost."""
     affected = {*members_ahead(view.rows), *crashed_leaders(view.rows)}
     for finding in view.findings:
@@ -20,7 +20,7 @@ def hide_by_lost_writes(view: ClusterView) -> Iterator[Finding]:
             yield finding
 
 
-def hide_by_failed_disks(view: ClusterView) -> Iterator[Finding]:
+def hide_by_failed_disks(view: ClusterView) -> Iterator[StatusFinding]:
     """Omit what a failed disk explains, and repairs, which would have to write to that disk."""
     failed = {each.member for each in view.findings if Trait.DISK_FAILURE in each.type.traits}
     is_stalled = bool(failed) and not any(row.observed.healthy for row in view.rows)
@@ -46,11 +46,11 @@ def _only_waits(row: Row) -> bool:
     return row.is_waiting or (row.facts is not None and row.facts.unit == "active")
 
 
-def _needs_disk_for(finding: Finding, *cures: RemedyKind) -> bool:
+def _needs_disk_for(finding: StatusFinding, *cures: RemedyKind) -> bool:
     return finding.kind in cures and Trait.INDEPENDENT_OF_DISK not in finding.type.traits
 
 
-def hide_by_missing_mounts(view: ClusterView) -> Iterator[Finding]:
+def hide_by_missing_mounts(view: ClusterView) -> Iterator[StatusFinding]:
     """Omit what a missing disk explains, and advise no restore while such disks have the data."""
     missing = {row.name for row in view.rows if row.facts and row.facts.missing_disk}
     voters = [row.name for row in view.rows if row.observed.is_voter and row.name in missing]
@@ -69,7 +69,7 @@ def hide_by_missing_mounts(view: ClusterView) -> Iterator[Finding]:
             yield finding
 
 
-def hide_by_failed_probes(view: ClusterView) -> Iterator[Finding]:
+def hide_by_failed_probes(view: ClusterView) -> Iterator[StatusFinding]:
     """Omit findings that rest on a default value, because their probe was late or has failed."""
     unknown = {row.name: row.facts.readings.unknown for row in view.rows if row.facts}
     for finding in view.findings:

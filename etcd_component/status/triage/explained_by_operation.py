@@ -10,12 +10,12 @@ from etcd_component.status.findings.operations.restores import (
     members_missing_restore,
     report_former_cluster,
 )
-from etcd_component.status.results import ClusterView, Finding, RemedyKind, Row
+from etcd_component.status.results import ClusterView, RemedyKind, Row, StatusFinding
 
 _REMOVALS = frozenset({Operation.SHRINK, Operation.DESTROY})
 
 
-def hide_by_pending_restarts(view: ClusterView) -> Iterator[Finding]:
+def hide_by_pending_restarts(view: ClusterView) -> Iterator[StatusFinding]:
     """Omit what the next update fixes anyway, when it restarts the member."""
     pending = {
         each.name for each in view.cluster.members if each.files and not each.files.rolled_out
@@ -25,7 +25,7 @@ def hide_by_pending_restarts(view: ClusterView) -> Iterator[Finding]:
             yield finding
 
 
-def hide_by_restore(view: ClusterView) -> Iterator[Finding]:
+def hide_by_restore(view: ClusterView) -> Iterator[StatusFinding]:
     """Omit what a restore causes or will fix, and the findings of members that missed one.
 
     If a declared member has missed a restore and any member runs with the former data, omit all
@@ -46,7 +46,7 @@ def hide_by_restore(view: ClusterView) -> Iterator[Finding]:
         yield from (finding for finding in view.findings if finding.member not in missed)
 
 
-def hide_by_unfinished(view: ClusterView) -> Iterator[Finding]:
+def hide_by_unfinished(view: ClusterView) -> Iterator[StatusFinding]:
     """Omit the drift that a half-done operation explains."""
     recorded = view.cluster.situation.under_way
     by_name = {row.name: row for row in view.rows}
@@ -56,7 +56,7 @@ def hide_by_unfinished(view: ClusterView) -> Iterator[Finding]:
 
 
 def _is_explained(
-    finding: Finding, row: Row | None, recorded: frozenset[Operation], rows: tuple[Row, ...]
+    finding: StatusFinding, row: Row | None, recorded: frozenset[Operation], rows: tuple[Row, ...]
 ) -> bool:
     if row is None or row.declared is None:
         return False
@@ -78,7 +78,9 @@ def _is_explained(
     return bool(recorded) and not row.is_bare and _is_explained_by_update(finding, row, recorded)
 
 
-def _is_explained_by_update(finding: Finding, row: Row, recorded: frozenset[Operation]) -> bool:
+def _is_explained_by_update(
+    finding: StatusFinding, row: Row, recorded: frozenset[Operation]
+) -> bool:
     if Condition.UPDATE in finding.type.hidden_by:
         return True
     if finding.type is UNIT_DOWN and row.facts and row.facts.crash and row.facts.data == "whole":

@@ -12,7 +12,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.findings.cluster.split_brain import steps_to_keep
 from etcd_component.status.findings.members.no_answer import NO_ANSWER, NOT_INSPECTED
-from etcd_component.status.results import Finding, RemedyKind, Report
+from etcd_component.status.results import RemedyKind, Report, StatusFinding
 
 
 def steps_of(report: Report) -> tuple[Step, ...]:
@@ -36,7 +36,7 @@ def steps_for(side: Side, report: Report) -> tuple[Step, ...]:
     return tuple(make_runnable(step, report.cluster, report.stack) for step in steps)
 
 
-def _urgency(finding: Finding, report: Report) -> Urgency:
+def _urgency(finding: StatusFinding, report: Report) -> Urgency:
     has_fix = bool(finding.steps)
     if finding.is_held_back:
         # Rank a command on the node ahead of a repair. A repair would start the stopped member too,
@@ -85,7 +85,7 @@ def _is_silent(member: str, report: Report) -> bool:
     )
 
 
-def _steps_starting_with(first: Finding, problems: Sequence[Finding]) -> list[Step]:
+def _steps_starting_with(first: StatusFinding, problems: Sequence[StatusFinding]) -> list[Step]:
     """Return the steps for one problem, and for the others that can be fixed along with it."""
     if _is_unexplained(first):
         # Without a known cause, the fault may be on any of the members that do not serve.
@@ -120,11 +120,11 @@ def _checks_before(steps: Sequence[Step], report: Report) -> list[Step]:
     )
 
 
-def _is_unexplained(finding: Finding) -> bool:
+def _is_unexplained(finding: StatusFinding) -> bool:
     return Trait.OUTAGE in finding.type.traits and not (finding.steps or finding.is_cause)
 
 
-def _shape(finding: Finding) -> tuple[FindingType, list[Action | type]]:
+def _shape(finding: StatusFinding) -> tuple[FindingType, list[Action | type]]:
     return finding.type, [
         step.action if isinstance(step, Manual) else type(step) for step in finding.own_steps
     ]
@@ -136,7 +136,7 @@ def _unique(steps: Iterable[Step]) -> list[Step]:
     return [step for index, step in enumerate(listed) if step not in listed[:index]]
 
 
-def raised_counters(findings: Iterable[Finding]) -> list[Edit]:
+def raised_counters(findings: Iterable[StatusFinding]) -> list[Edit]:
     """Return the raised counters that the findings ask for, at most one for each host."""
     edits = [step for each in findings for step in each.steps if isinstance(step, Edit)]
     # A rejoin installs all files again, so it replaces a repair.

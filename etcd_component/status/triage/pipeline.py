@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 
 from etcd_component.status.findings.finders import FinderStage, find
-from etcd_component.status.results import ClusterView, Finding
+from etcd_component.status.results import ClusterView, StatusFinding
 from etcd_component.status.triage.explained_by_fault import (
     hide_by_failed_disks,
     hide_by_failed_probes,
@@ -21,7 +21,7 @@ from etcd_component.status.triage.situation import replace_refused_advice
 from etcd_component.status.triage.symptoms import defer_to_split_brain, put_causes_first
 
 
-def findings_of(view: ClusterView) -> tuple[Finding, ...]:
+def findings_of(view: ClusterView) -> tuple[StatusFinding, ...]:
     """Return the findings of a report in their order, each with advice that works now."""
     if view.cluster.missing:
         view = _run_stage(view, FinderStage.UNFORMED)
@@ -51,7 +51,9 @@ def _run_stage(view: ClusterView, stage: FinderStage) -> ClusterView:
     return replace(view, findings=(*find(stage, view), *view.findings))
 
 
-def _filter(view: ClusterView, *filters: Callable[[ClusterView], Iterable[Finding]]) -> ClusterView:
+def _filter(
+    view: ClusterView, *filters: Callable[[ClusterView], Iterable[StatusFinding]]
+) -> ClusterView:
     for apply in filters:
         view = replace(view, findings=tuple(apply(view)))
     return view

@@ -5,12 +5,12 @@ from dataclasses import replace
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.status.results import ClusterView, Finding, Observation, RemedyKind
+from etcd_component.status.results import ClusterView, Observation, RemedyKind, StatusFinding
 
 _WITH_COUNTER = frozenset({RemedyKind.REPAIR, RemedyKind.REJOIN})
 
 
-def put_refusal_first(view: ClusterView) -> list[Finding]:
+def put_refusal_first(view: ClusterView) -> list[StatusFinding]:
     """Put what the nodes have refused before the advice to repeat the update."""
     found, first = list(view.findings), _first_step(view.observation)
     index = next((at for at, each in enumerate(found) if UP in each.steps and not each.note), None)

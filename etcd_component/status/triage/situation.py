@@ -20,7 +20,7 @@ from etcd_component.status.findings.machines.causes import diagnose_rows
 from etcd_component.status.findings.machines.mounts import advise_mounting_first
 from etcd_component.status.findings.members.lost_writes import crashed_leaders
 from etcd_component.status.findings.nodes.inspection import NOT_FINISHED
-from etcd_component.status.results import ClusterView, Finding, Observation, RemedyKind, Row
+from etcd_component.status.results import ClusterView, Observation, RemedyKind, Row, StatusFinding
 from etcd_component.status.triage.explained_by_fault import hide_by_missing_mounts
 from etcd_component.status.triage.symptoms import SEE_CAUSE
 
@@ -61,11 +61,13 @@ def _quorum_troubles(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> fro
     return quorum_troubles(len(voters), up)
 
 
-def decision_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> table.Decision:
+def decision_on(
+    remedy: Remedy, situation: Situation, rows: tuple[Row, ...]
+) -> table.OperationDecision:
     """Return the table's decision on the first step of a remedy."""
     asked = table.first_operation_of(remedy)
     if asked is not Operation.CONTINUE:
-        return table.decide(situation, asked) if asked else table.Decision()
+        return table.decide(situation, asked) if asked else table.OperationDecision()
     # Recount the quorum as if the members that the update has stopped, and those that only wait for
     # others, were up. Continuing the update brings them back.
     troubles = situation.troubles - _quorum_troubles(rows, lambda row: row.is_up)
@@ -99,7 +101,7 @@ def _is_stopped(row: Row) -> bool:
     return is_sound and files is not None and not files.rolled_out
 
 
-def replace_refused_advice(view: ClusterView) -> Iterator[Finding]:
+def replace_refused_advice(view: ClusterView) -> Iterator[StatusFinding]:
     """Replace advice that the table of operations refuses with the table's own remedy."""
     situation, rows, findings = view.situation, view.rows, list(view.findings)
     decisions = [_decision_for(each, situation, rows, findings) for each in findings]
@@ -138,8 +140,11 @@ def replace_refused_advice(view: ClusterView) -> Iterator[Finding]:
 
 
 def _decision_for(
-    finding: Finding, situation: Situation, rows: tuple[Row, ...], findings: list[Finding]
-) -> table.Decision:
+    finding: StatusFinding,
+    situation: Situation,
+    rows: tuple[Row, ...],
+    findings: list[StatusFinding],
+) -> table.OperationDecision:
     # A trouble does not block its own fix.
     situation = replace(situation, troubles=situation.troubles.difference([finding.trouble]))
     match finding.steps:
@@ -163,7 +168,9 @@ def _decision_for(
     return table.decide_in_trouble(Operation.RESTART, troubles)
 
 
-def _refine_remedy(way: Remedy, rows: tuple[Row, ...], curable: list[Finding]) -> Remedy | None:
+def _refine_remedy(
+    way: Remedy, rows: tuple[Row, ...], curable: list[StatusFinding]
+) -> Remedy | None:
     """Return a more specific remedy than the table's, if the nodes show more than it knows."""
     actions = [step.action for step in way.steps if isinstance(step, Manual)]
     if _FOR_CAUSES.intersection(actions) and any(each.is_cause for each in curable):
@@ -179,7 +186,7 @@ def _refine_remedy(way: Remedy, rows: tuple[Row, ...], curable: list[Finding]) -
     )
 
 
-def _advise_on_absent_voters(away: list[Row], curable: list[Finding]) -> Remedy | None:
+def _advise_on_absent_voters(away: list[Row], curable: list[StatusFinding]) -> Remedy | None:
     """Return the remedy that brings the absent voters back, or None if a machine may be off."""
     down = [row for row in away if row.observed.error and not row.is_waiting] or away
     unseen = (row for row in down if not (row.facts or row.observed.reached or row.ssh_failure))

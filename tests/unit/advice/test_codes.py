@@ -8,11 +8,11 @@ import pytest
 
 from etcd_component.advice.codes import Coded, code_of
 from etcd_component.advice.text import Text, capitalise, join, render_for_arguments
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from tests.unit.helpers import codes
 from tests.unit.helpers.codes import Code, declared_codes, refuses
 
@@ -37,8 +37,10 @@ def test_a_code_stays_when_words_are_added(message):
 
 
 def test_every_kind_of_refusal_has_the_code_of_its_message():
-    assert Problem("etcd", GONE).code == Refusal(GONE).code == Refuse(GONE).code == "gone"
-    assert Problem("etcd", "plain words").code == ""
+    assert (
+        PlanProblem("etcd", GONE).code == Refusal(GONE).code == RefuseVerdict(GONE).code == "gone"
+    )
+    assert PlanProblem("etcd", "plain words").code == ""
 
 
 def test_each_code_names_one_message_in_words_that_a_search_finds():
@@ -49,7 +51,9 @@ def test_each_code_names_one_message_in_words_that_a_search_finds():
 
 
 @pytest.mark.usefixtures("declared")
-@pytest.mark.parametrize("subject", [GONE, Problem("etcd", GONE), Refuse(GONE), Refusal(GONE)])
+@pytest.mark.parametrize(
+    "subject", [GONE, PlanProblem("etcd", GONE), RefuseVerdict(GONE), Refusal(GONE)]
+)
 def test_a_comparison_needs_the_code_and_each_named_value(subject):
     assert subject == Code("gone") == subject == Code("gone", name="etcd-2")
     assert subject != Code("other")
@@ -67,7 +71,7 @@ def test_a_comparison_with_an_unknown_code_or_another_refusal_fails():
 @pytest.mark.usefixtures("declared")
 def test_a_comparison_with_a_value_that_the_message_lacks_fails():
     with pytest.raises(AssertionError, match="does not have the values"):
-        assert Refuse(GONE) != Code("gone", nmae="etcd-2")
+        assert RefuseVerdict(GONE) != Code("gone", nmae="etcd-2")
 
 
 @pytest.mark.usefixtures("declared")

@@ -8,7 +8,7 @@ import pytest
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit, Remedy, by_hand, steps
 from etcd_component.advice.text import Text, capitalise, render_for_arguments
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
-from etcd_component.status.results import Finding
+from etcd_component.status.results import StatusFinding
 from tests.unit.helpers.source_code import called, faults, sources, walk
 
 REPAIR = Remedy("set {repair}", repair=Edit("etcd_repair", 2, "etcd-1"), up=UP)
@@ -46,7 +46,7 @@ def test_copies_and_sentences_keep_the_steps():
     ],
 )
 def test_the_kind_of_a_finding_follows_from_its_remedy(remedy, kind):
-    assert Finding(FindingType("key", Section.OTHER, ""), "problem", remedy).kind == kind
+    assert StatusFinding(FindingType("key", Section.OTHER, ""), "problem", remedy).kind == kind
 
 
 def test_a_remedy_with_more_words_is_a_remedy():

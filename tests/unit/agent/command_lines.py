@@ -12,7 +12,7 @@ from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import locking, process
 from etcd_component.agent.system.waits import Waits
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 
 ROLLOUT = "etcd-node rollout --owner ours"
 
@@ -28,7 +28,7 @@ def parsed(line):
 
 def refusal(line):
     verdict = frame._load(parsed(line).command.authorize or commands.NODE.authorize)(parsed(line))
-    return verdict.reason if isinstance(verdict, Refuse) else ""
+    return verdict.reason if isinstance(verdict, RefuseVerdict) else ""
 
 
 @pytest.fixture

@@ -26,7 +26,7 @@ from etcd_component.shared.diagnosis.network_causes import CUT_OFF
 from etcd_component.ssh.client import WENT_AWAY
 from etcd_component.ssh.diagnosis.command_failures import failure_reason
 from etcd_component.status.analysis import analyze
-from etcd_component.status.results import Finding
+from etcd_component.status.results import StatusFinding
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.source_code import parsed, walk
 from tests.unit.status.observations import members, plain_certificates
@@ -132,7 +132,7 @@ def test_an_error_repeats_the_arguments(typed, monkeypatch, given):
 
 def test_the_status_keeps_a_command_on_one_line_and_its_json_stays(typed, monkeypatch):
     remedy = Remedy("run {up}", up=UP)
-    findings = tuple(Finding(CUT_OFF, "a " * count, remedy) for count in range(25, 40))
+    findings = tuple(StatusFinding(CUT_OFF, "a " * count, remedy) for count in range(25, 40))
     report = replace(analyze(members(3)), findings=findings)
     monkeypatch.setattr(status, "status", lambda *_, **__: [report])
     monkeypatch.setenv("COLUMNS", "80")

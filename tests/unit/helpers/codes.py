@@ -12,7 +12,7 @@ from etcd_component.shared.operations.table_rows import ROWS
 from tests.unit.helpers.source_code import PACKAGE
 
 _MESSAGE_FIELDS = ("text", "reason", "problem")
-"""Where a `Problem`, a verdict and a finding have their message."""
+"""Where a `PlanProblem`, a verdict and a finding have their message."""
 
 
 @functools.cache
@@ -34,7 +34,7 @@ def _message(subject):
 
 
 class Code:
-    """Equal to a message, `Problem`, verdict, finding or error that has this code and these values.
+    """Equal to a message, problem, verdict, finding or error that has this code and these values.
 
     A message that lists several reasons has the code of each. Values that are not named are free.
     """

@@ -18,13 +18,13 @@ from etcd_component.plan.checks import (
     run_stages,
 )
 from etcd_component.plan.observations import Observations
-from etcd_component.plan.problem import Problem
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.resources.review import phases
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.source_code import called, sources, walk
 
-PROBLEM, LIST = f"{Problem.__module__}.Problem", f"{run_stages.__module__}.CHECKS"
+PROBLEM, LIST = f"{PlanProblem.__module__}.PlanProblem", f"{run_stages.__module__}.CHECKS"
 NOT_LISTED = {
     "root_password.unchanged_warning": "compares generated passwords, which only an output has",
     "reachability_problems.refuse_removal": "needs the servers' probes after the joins",
@@ -52,7 +52,7 @@ OBSERVED_BEFORE = {
 }
 """A review fills these fields of `Observations` only then. `observe.edit` fills the others."""
 LOST = Edit("etcd_lost", True)
-REFUSAL = Problem("etcd-1", "it is gone", Remedy("set {lost}", lost=LOST))
+REFUSAL = PlanProblem("etcd-1", "it is gone", Remedy("set {lost}", lost=LOST))
 WARNING = replace(REFUSAL, is_warning=True)
 
 
@@ -104,7 +104,7 @@ def reachable(defined, roots):
 
 
 def unlisted(trees):
-    """Return all that makes or returns a `Problem`, and that the list does not lead to."""
+    """Return all that makes or returns a `PlanProblem`, and that the list does not lead to."""
     defined = definitions(trees)
     reached = reachable(defined, [LIST])
     return {
@@ -133,18 +133,20 @@ def test_every_check_is_listed():
 @pytest.mark.parametrize(
     "code",
     [
-        "def _any(plan): yield Problem('', '')",
-        "def _any(plan): return [Problem.from_finding('', found)]",
-        "def _any(plan) -> Iterator[Problem]: yield from other(plan)",
-        "class _any:\n def __call__(self, plan): yield Problem('', '')",
-        "_any = lambda plan: [Problem('', '')]",
+        "def _any(plan): yield PlanProblem('', '')",
+        "def _any(plan): return [PlanProblem.from_finding('', found)]",
+        "def _any(plan) -> Iterator[PlanProblem]: yield from other(plan)",
+        "class _any:\n def __call__(self, plan): yield PlanProblem('', '')",
+        "_any = lambda plan: [PlanProblem('', '')]",
     ],
 )
 def test_a_check_is_missed_until_it_has_an_entry(folder, code):
     def with_entries(entries):
         head = f"from etcd_component.{folder.replace('/', '.')} import own"
         return {
-            f"{folder}/own.py": ast.parse(f"from {Problem.__module__} import Problem\n{code}"),
+            f"{folder}/own.py": ast.parse(
+                f"from {PlanProblem.__module__} import PlanProblem\n{code}"
+            ),
             "plan/checks.py": ast.parse(f"{head}\nCHECKS = [{entries}]"),
         }
 
@@ -153,8 +155,8 @@ def test_a_check_is_missed_until_it_has_an_entry(folder, code):
 
 
 def test_a_variable_with_the_name_of_a_check_is_no_entry():
-    code = f"""from {Problem.__module__} import Problem
-def protected(plan): yield Problem('', '')
+    code = f"""from {PlanProblem.__module__} import PlanProblem
+def protected(plan): yield PlanProblem('', '')
 def listed(plan): return [protected for protected in plan]
 CHECKS = [listed]"""
     assert unlisted({"plan/checks.py": ast.parse(code)}) == {"checks.protected"}
@@ -178,12 +180,12 @@ def test_no_check_drops_the_problems_of_another():
 
 
 def test_each_function_of_the_plan_has_a_caller():
-    """Find an unlisted check that yields a text or a finding instead of a `Problem`."""
+    """Find an unlisted check that yields a text or a finding instead of a `PlanProblem`."""
     defined = definitions(sources())
     own = {name for name in defined if name.startswith("etcd_component.plan.")}
     functions = {name for name in own if isinstance(defined[name][0], ast.FunctionDef)}
     unused = functions - reachable(defined, defined.keys() - own)
-    assert not unused, "delete it, or have it yield a Problem and add it to CHECKS"
+    assert not unused, "delete it, or have it yield a PlanProblem and add it to CHECKS"
 
 
 def test_no_check_reads_an_observation_that_is_made_after_its_stage():
@@ -213,7 +215,7 @@ def test_no_other_code_refuses_an_update_with_a_configuration_error():
         if name != PROBLEM
         if {"InvalidInventory", "ConfigurationError"} & {*map(called, walk(node))}
     }
-    assert found == {*MAY_RAISE}, "yield a Problem from a listed check instead"
+    assert found == {*MAY_RAISE}, "yield a PlanProblem from a listed check instead"
 
 
 def performed(monkeypatch, *, is_preview, has_machines):

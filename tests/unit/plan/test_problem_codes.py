@@ -1,4 +1,4 @@
-"""Every `Problem` that the plan makes has a code, also where no test reaches it."""
+"""Every `PlanProblem` that the plan makes has a code, also where no test reaches it."""
 
 import ast
 
@@ -46,7 +46,10 @@ def bindings(name, function):
 
 
 def without_code(trees):
-    """Return the places of such problems. `Problem.from_finding` has the code of the finding."""
+    """Return the places of such problems.
+
+    `PlanProblem.from_finding` has the code of the finding.
+    """
     declared = declared_as_coded(trees.values())
     return [
         f"{path}:{node.lineno}"
@@ -54,7 +57,7 @@ def without_code(trees):
         for function in walk(tree)
         if isinstance(function, ast.FunctionDef)
         for node in walk(function)
-        if called(node) == "Problem" and not is_coded(node.args[1], function, declared)
+        if called(node) == "PlanProblem" and not is_coded(node.args[1], function, declared)
     ]
 
 
@@ -66,15 +69,15 @@ def test_every_problem_has_a_code():
 @pytest.mark.parametrize(
     ("code", "count"),
     [
-        ('def a(): return Problem("", Coded("gone", "it is gone"))', 0),
-        ('def a(): return Problem("", Text("it is gone"))', 1),
-        ('def a(name): return Problem("", f"{name} is gone")', 1),
-        ('def a(): text = Coded("gone", "it is gone"); return Problem("", text)', 0),
-        ('def a(): text = Coded("gone", ""); text = "it is gone"; return Problem("", text)', 1),
-        ('def a(text: Coded): return Problem("", text)', 0),
-        ('def a(text: str): return Problem("", text)', 1),
-        ('def a(): return Problem("", b())\ndef b() -> Coded: ...', 0),
-        ('def a(): return Problem("", b())\ndef b() -> str: ...', 1),
+        ('def a(): return PlanProblem("", Coded("gone", "it is gone"))', 0),
+        ('def a(): return PlanProblem("", Text("it is gone"))', 1),
+        ('def a(name): return PlanProblem("", f"{name} is gone")', 1),
+        ('def a(): text = Coded("gone", "it is gone"); return PlanProblem("", text)', 0),
+        ('def a(): text = Coded("gone", ""); text = "it is gone"; return PlanProblem("", text)', 1),
+        ('def a(text: Coded): return PlanProblem("", text)', 0),
+        ('def a(text: str): return PlanProblem("", text)', 1),
+        ('def a(): return PlanProblem("", b())\ndef b() -> Coded: ...', 0),
+        ('def a(): return PlanProblem("", b())\ndef b() -> str: ...', 1),
     ],
 )
 def test_a_problem_without_a_code_is_found(code, count):

@@ -37,7 +37,7 @@ from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.collect.reachability import peers_reaching
 from etcd_component.status.findings.members.health import NOT_HEALTHY
 from etcd_component.status.findings.nodes.files import UNIT
-from etcd_component.status.results import Finding, Observation
+from etcd_component.status.results import Observation, StatusFinding
 from tests.support.running.waiting import NEVER
 from tests.unit.helpers.plan.plans import plan_of, plan_with
 from tests.unit.helpers.program.recording import cluster, recorded
@@ -80,7 +80,7 @@ def test_without_drift_there_is_no_warning(observation: Observation) -> None:
 def test_the_preview_of_a_restore_advises_no_other_cure(observation: Observation) -> None:
     report = analyze(with_facts(observation, 2, is_enabled=False))
     start = by_hand(Action.OTHER, "start another machine")
-    found = Finding(NOT_HEALTHY, "no leader", start), Finding(UNIT, "differs", start)
+    found = StatusFinding(NOT_HEALTHY, "no leader", start), StatusFinding(UNIT, "differs", start)
     plan = plan_of(state_after(recorded(cluster(3))), cluster(3, restore=Restore(1, file="a")))
     (warning,) = map(str, warnings(dataclasses.replace(report, findings=found), plan))
     assert warning == "cluster etcd has these problems before the restore:\n  differs"
@@ -126,7 +126,7 @@ def test_if_no_member_is_reachable_only_findings_about_nodes_are_reported(
 def test_a_long_list_of_findings_is_shortened(
     observation: Observation, count: int, last: str
 ) -> None:
-    drift = tuple(Finding(UNIT, f"drift {number}") for number in range(1, count + 1))
+    drift = tuple(StatusFinding(UNIT, f"drift {number}") for number in range(1, count + 1))
     (warning,) = map(
         str, warnings(dataclasses.replace(analyze(observation), findings=drift), plan_with())
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from etcd_component.status.analysis import analyze
 from etcd_component.status.output import formats
-from etcd_component.status.results import Finding, Observation
+from etcd_component.status.results import Observation, StatusFinding
 
 REPAIR = ["10.10.10.11: { etcd_seq: 2, etcd_repair: 1 }"]
 
@@ -20,7 +20,7 @@ def keys(report):
     return [(finding.member, finding.key) for finding in report.findings]
 
 
-def finding_of(observation: Observation, key: str) -> Finding:
+def finding_of(observation: Observation, key: str) -> StatusFinding:
     (result,) = (finding for finding in analyze(observation).findings if finding.key == key)
     return result
 

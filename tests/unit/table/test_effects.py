@@ -30,7 +30,7 @@ from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.last_update import parse
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import nodes
-from etcd_component.status.results import ClusterView, Finding
+from etcd_component.status.results import ClusterView, StatusFinding
 from etcd_component.status.triage.situation import replace_refused_advice
 from tests.unit.cli.fake_nodes import fake
 from tests.unit.cli.stacks import run, state_of
@@ -184,7 +184,7 @@ ADVISED = {
 def test_the_status_withholds_advice_that_would_fail(cell):
     seen = frozenset({*cell.row.when, *({cell.asked} - ADVISED.keys())} & SEEN_BY_STATUS)
     under_way = seen.intersection(Op)
-    advice = Finding(
+    advice = StatusFinding(
         FindingType("key", Section.OTHER, ""),
         "problem",
         Remedy("{step}", step=ADVISED.get(cell.asked, UP)),

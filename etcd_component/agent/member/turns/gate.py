@@ -22,7 +22,7 @@ from etcd_component.agent.runtime import disks, markers, preferred_leaders
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
+from etcd_component.shared.diagnosis.symptom import CauseScope, SymptomRefusal
 from etcd_component.shared.io import write_errors
 from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
 from etcd_component.shared.io.parallel import for_each
@@ -118,10 +118,10 @@ def pass_gate(
         lost=Edit("etcd_lost", True),
     )
     if not isinstance(result, LacksVoter):
-        raise Symptom(message, fix)
+        raise SymptomRefusal(message, fix)
     is_silent = any(each.is_voter and each.error for each in view.others or ())
     scope = CauseScope.NETWORK if is_silent else CauseScope.ANY
-    raise Symptom(message, result.decision.append_rule(fix), scope=scope)
+    raise SymptomRefusal(message, result.decision.append_rule(fix), scope=scope)
 
 
 def _view_with_reconnect_check(instance: Instance, session: Session) -> View:
@@ -191,7 +191,7 @@ def await_others(run: Run, instance: Instance, client: EtcdClient, turn: Turn, v
         verb=verb,
         waiting=", ".join(waiting),
     )
-    raise Symptom(
+    raise SymptomRefusal(
         message, decision.append_rule("Fix that and run this again"), scope=CauseScope.UNKNOWN
     )
 
@@ -274,7 +274,7 @@ def await_reconnection(run: Run, instance: Instance, client: EtcdClient) -> Memb
         )
         if not reason:
             return own
-    raise Symptom(
+    raise SymptomRefusal(
         Text(
             "{name} was restarted, but {reason}; no further member is restarted",
             name=instance.name,

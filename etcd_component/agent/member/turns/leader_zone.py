@@ -20,7 +20,7 @@ from etcd_component.shared.io.output import Refusal, doing, say, warn
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.members.gate import choose_healthy
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -68,7 +68,9 @@ def take_back(instance: Instance, session: Session) -> None:
             warn(f"{instance.name}: the leader may be outside its zone: " + str(refusal))
 
 
-def choose_successor(session: Session, leader: Member, names: Collection[str]) -> Member | Refuse:
+def choose_successor(
+    session: Session, leader: Member, names: Collection[str]
+) -> Member | RefuseVerdict:
     """Return the voter among `names` that can take over as leader now, or why none can.
 
     Raises ApiError.
@@ -91,8 +93,8 @@ def _move_leadership(
         try:
             outcome = _try_to_move(session, names, take_turn)
         except ApiError as error:
-            outcome = Refuse(str(error))
-        if not isinstance(outcome, Refuse):
+            outcome = RefuseVerdict(str(error))
+        if not isinstance(outcome, RefuseVerdict):
             return outcome
         reason = outcome.reason
     raise Refusal(reason)
@@ -100,16 +102,16 @@ def _move_leadership(
 
 def _try_to_move(
     session: Session, names: Collection[str], take_turn: Callable[[], None]
-) -> str | Refuse:
+) -> str | RefuseVerdict:
     leader_id = session.status().leader
     leader = next((each for each in session.list_members() if each.id == leader_id), None)
     if leader is None:
-        return Refuse("there is no leader")
+        return RefuseVerdict("there is no leader")
     if leader.name in names:
         return ""
     take_turn()
     chosen = choose_successor(session, leader, names)
-    if isinstance(chosen, Refuse):
+    if isinstance(chosen, RefuseVerdict):
         return chosen
     transfer_leadership(session, leader.client_url, chosen.id)
     say(f"{chosen.name} took over as leader from {leader.name}")

@@ -12,7 +12,7 @@ from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.shared.values.times import how_old, is_ahead
-from etcd_component.status.results import ClusterView, Finding
+from etcd_component.status.results import ClusterView, StatusFinding
 
 BACKUP_FUTURE = FindingType(
     "backup-future",
@@ -23,7 +23,7 @@ BACKUP_FUTURE = FindingType(
 _KEEP = by_hand(Action.REFER, "keep every backup until the cluster serves again")
 
 
-def future_findings(view: ClusterView) -> Iterator[Finding]:
+def future_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report backups that are dated in the future. Without a quorum, advise no deletion."""
     now, voter = view.observation.agreed_time, view.serving_voter
     latest = max(now, view.observation.time)
@@ -37,7 +37,7 @@ def future_findings(view: ClusterView) -> Iterator[Finding]:
                     take=Command(take, name),
                     remove=future.advise_deletion(names, target.target, target.directory, name),
                 )
-                yield Finding(
+                yield StatusFinding(
                     BACKUP_FUTURE, _problem(target.target, names), remedy if voter else _KEEP, name
                 )
             elif is_ahead(target.taken, now):
@@ -54,7 +54,7 @@ def future_findings(view: ClusterView) -> Iterator[Finding]:
                 remove=future.advise_deletion(names, f"the backup target {place}"),
                 take=Command(take, voter),
             )
-            yield Finding(BACKUP_FUTURE, _problem(place, names), remedy if voter else _KEEP)
+            yield StatusFinding(BACKUP_FUTURE, _problem(place, names), remedy if voter else _KEEP)
 
 
 def _future_dated_names(views: list[BackupFacts], now: float) -> list[str]:
@@ -66,7 +66,7 @@ def _problem(target: str, names: list[str]) -> str:
     return f"in target {target}, {future.describe_count(len(names))}"
 
 
-def _wrong_clock_finding(name: str, target: BackupFacts, now: float, take: str) -> Finding:
+def _wrong_clock_finding(name: str, target: BackupFacts, now: float, take: str) -> StatusFinding:
     problem = (
         f"its newest backup in target {target.target} is {how_old(now - target.taken)}: its clock"
         " is or was ahead, or this machine's is behind"
@@ -76,4 +76,4 @@ def _wrong_clock_finding(name: str, target: BackupFacts, now: float, take: str) 
         clocks=Manual(Action.SET_CLOCK, f"correct the clocks of {name} and of this machine", name),
         take=Command(take, name),
     )
-    return Finding(BACKUP_FUTURE, problem, remedy.as_partial(), name)
+    return StatusFinding(BACKUP_FUTURE, problem, remedy.as_partial(), name)

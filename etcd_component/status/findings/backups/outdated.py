@@ -13,7 +13,7 @@ from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.shared.values.times import format_age, is_ahead
 from etcd_component.status.findings.nodes.services import find_unmanaged_services
-from etcd_component.status.results import ClusterView, Finding, Row
+from etcd_component.status.results import ClusterView, Row, StatusFinding
 
 BACKUP_OLD = FindingType(
     "backup-old",
@@ -73,7 +73,7 @@ def _merge(backups: list[BackupFacts], now: float) -> BackupFacts:
     )
 
 
-def backup_findings(view: ClusterView) -> Iterator[Finding]:
+def backup_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report failing or outdated backup targets, judged by the newest backups on any node."""
     now, unseen = view.observation.agreed_time, unseen_voters(view.rows)
     # Skip unmanaged timers. They fail once their user is deleted, and the fix is to remove them.
@@ -92,7 +92,7 @@ def target_findings(
     cluster: str,
     voter: str = "",
     unseen: Sequence[str] = (),
-) -> Iterator[Finding]:
+) -> Iterator[StatusFinding]:
     """Report targets that fail, or whose newest or newest verified backup is too old.
 
     `voter` is an instance whose node can take a backup. For `unseen`, see `unseen_voters`.
@@ -105,13 +105,13 @@ def target_findings(
         if is_overdue(max(backup.taken, backup.since), now, backup.every):
             age = f"is {format_age(now - backup.taken)} old{doubt}" if backup.taken else none
             message = f"the newest backup in target {backup.target} {age}" + reason
-            yield Finding(BACKUP_OLD, message, Remedy("{look}", look=look, again=_BACKUP))
+            yield StatusFinding(BACKUP_OLD, message, Remedy("{look}", look=look, again=_BACKUP))
         elif is_unverified(max(backup.verified, backup.since), now, backup.verify_every):
             message = (
                 f"no recent backup in target {backup.target} was verified by a restore{doubt}"
                 + reason
             )
-            yield Finding(BACKUP_UNVERIFIED, message, look)
+            yield StatusFinding(BACKUP_UNVERIFIED, message, look)
         elif backup.failures:
             # One failure may be a restart of etcd, and the timer tries again within minutes.
             is_first = backup.failures == 1
@@ -122,7 +122,7 @@ def target_findings(
                 look=look and look + "; ",
                 again=Command(f"etcd-node backup --cluster {cluster}", voter),
             )
-            yield Finding(BACKUP_FAILED, message, remedy, note=is_first)
+            yield StatusFinding(BACKUP_FAILED, message, remedy, note=is_first)
 
 
 def _target_remedy(backup: BackupFacts, cluster: str) -> Remedy:

@@ -10,7 +10,7 @@ from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.access.former_files import OutdatedFiles
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.status.collect.desired import DesiredCluster
-from etcd_component.status.results import Finding
+from etcd_component.status.results import StatusFinding
 
 OUTDATED = FindingType(
     "copy-outdated",
@@ -31,7 +31,7 @@ EXPIRING = FindingType(
 )
 
 
-def copy_findings(cluster: DesiredCluster, stack: str, now: float) -> Iterator[Finding]:
+def copy_findings(cluster: DesiredCluster, stack: str, now: float) -> Iterator[StatusFinding]:
     """Note each client whose files have changed since the user last reported them as replaced."""
     commands = ClientCommands(stack, cluster.name if cluster.shares_stack else "")
     for name, files in cluster.outdated_files.items():
@@ -46,7 +46,7 @@ def copy_findings(cluster: DesiredCluster, stack: str, now: float) -> Iterator[F
             confirm=Command(commands.confirm_command(name)),
         )
         problem = "it may still have " + ", and ".join(_describe_files(files, now))
-        yield Finding(type_, problem, remedy, name, note=True, separator=". ")
+        yield StatusFinding(type_, problem, remedy, name, note=True, separator=". ")
 
 
 def _describe_files(files: OutdatedFiles, now: float) -> Iterator[str]:

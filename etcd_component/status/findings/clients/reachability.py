@@ -10,7 +10,7 @@ from etcd_component.plan.delivery.verification import ServerObstacle
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.shared.protocol.delivery import Probe, ProbeFailure
 from etcd_component.status.findings.clients.view import ClientsView
-from etcd_component.status.results import Finding, ServerRow
+from etcd_component.status.results import ServerRow, StatusFinding
 
 UNREACHABLE = FindingType(
     "server-unreachable",
@@ -43,7 +43,7 @@ class _Reach:
 
 def reachability_findings(
     row: ServerRow, _obstacles: Sequence[ServerObstacle], view: ClientsView
-) -> Iterator[Finding]:
+) -> Iterator[StatusFinding]:
     """Report the endpoints that a server cannot reach, once for all programs that share them."""
     reaches = (each for each in _judge_probes(row, view) if each.failures)
     findings = (_describe(row, each) for each in reaches)
@@ -95,7 +95,7 @@ def _judge_probe(probe: Probe, serving_voters: Mapping[str, str]) -> _Reach:
     )
 
 
-def _describe(row: ServerRow, reach: _Reach) -> Finding:
+def _describe(row: ServerRow, reach: _Reach) -> StatusFinding:
     missed = describe_failures(reach.failures)
     is_note = len(reach.reached) >= _ENOUGH
     if is_note:
@@ -107,7 +107,7 @@ def _describe(row: ServerRow, reach: _Reach) -> Finding:
     remedy = advise_on_failures(
         row.address, reach.failures.values(), are_proxies=reach.uses_proxies
     )
-    return Finding(
+    return StatusFinding(
         UNREACHABLE if reach.reached else CUT_OFF,
         f"{row.address} cannot reach {missed}, {consequence}",
         Remedy("unless that is on purpose, {remedy}", remedy=remedy) if is_note else remedy,

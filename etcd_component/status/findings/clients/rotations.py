@@ -8,7 +8,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan.delivery.verification import uncovered_scopes
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.status.findings.clients.view import ClientsView
-from etcd_component.status.results import Finding
+from etcd_component.status.results import StatusFinding
 
 UNFINISHED = FindingType(
     "handover-unfinished",
@@ -17,7 +17,7 @@ UNFINISHED = FindingType(
 )
 
 
-def rotation_findings(view: ClientsView) -> Iterator[Finding]:
+def rotation_findings(view: ClientsView) -> Iterator[StatusFinding]:
     """Report each unfinished credential rotation in the state, even if no server answers."""
     cluster = view.observation.cluster
     for rotation in cluster.rotations.unfinished:
@@ -30,4 +30,4 @@ def rotation_findings(view: ClientsView) -> Iterator[Finding]:
         if successors and not first:
             names = join_words(rotation.successors)
             first = by_hand(Action.REFER, f"correct any other finding of {names}")
-        yield Finding(UNFINISHED, problem, view.advise_update(first), rotation.client)
+        yield StatusFinding(UNFINISHED, problem, view.advise_update(first), rotation.client)

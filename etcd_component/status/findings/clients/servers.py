@@ -12,7 +12,7 @@ from etcd_component.shared.diagnosis.finding_type import FindingType, Section, T
 from etcd_component.shared.protocol.delivery import CERTIFICATE, PASSWORD, USER
 from etcd_component.status.findings.clients.reachability import is_cut_off_by_network
 from etcd_component.status.findings.clients.view import ClientsView
-from etcd_component.status.results import Finding, ServerRow
+from etcd_component.status.results import ServerRow, StatusFinding
 
 NO_ANSWER = FindingType(
     "server-no-answer",
@@ -81,7 +81,7 @@ _TYPES = {
 
 def server_findings(
     row: ServerRow, obstacles: Sequence[ServerObstacle], view: ClientsView
-) -> Iterator[Finding]:
+) -> Iterator[StatusFinding]:
     """Report what is wrong on one server.
 
     `obstacles` are the reasons why the servers of its client are not verified, as
@@ -96,7 +96,7 @@ def server_findings(
     yield from drift
     for each in own:
         remedy = view.advise_update(each.remedy)
-        yield Finding(_TYPES[each.reason], each.text, remedy, row.client, host=row.address)
+        yield StatusFinding(_TYPES[each.reason], each.text, remedy, row.client, host=row.address)
     if row.report.has_answered:
         is_explained = any(_TYPES[each.reason] is UNUSED for each in own)
         yield from () if is_explained else _settings_findings(row, view)
@@ -106,7 +106,7 @@ def server_findings(
         if not (drift or own):  # Else the advised reload would load wrong settings.
             yield from _changed_file_findings(row, obstacles)
         for note in row.report.notes:
-            yield Finding(
+            yield StatusFinding(
                 REMARK,
                 f"{row.address}: " + note,
                 member=row.client,
@@ -116,14 +116,14 @@ def server_findings(
 
 def unlisted_findings(
     client: Client, obstacles: Sequence[ServerObstacle], view: ClientsView
-) -> Iterator[Finding]:
+) -> Iterator[StatusFinding]:
     """Report the live Patroni members that get no files.
 
     Nothing is reported without a quorum, because the keys then do not show which members are live.
     """
     for each in obstacles:
         if each.reason is Reason.UNLISTED and not view.reading.is_stale:
-            yield Finding(UNLISTED, each.text, view.advise_update(each.remedy), client.name)
+            yield StatusFinding(UNLISTED, each.text, view.advise_update(each.remedy), client.name)
 
 
 def _should_report(obstacle: ServerObstacle, row: ServerRow, *, has_drift: bool) -> bool:
@@ -143,19 +143,19 @@ def _unexplained_differences(row: ServerRow, view: ClientsView) -> list[str]:
     return [part for part in row.differs if part not in pending]
 
 
-def _drift_findings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+def _drift_findings(row: ServerRow, view: ClientsView) -> Iterator[StatusFinding]:
     paths, parts = row.report.outdated, _unexplained_differences(row, view)
     if paths and (parts or not row.differs):
         problem = f"on {row.address}, {some_of(paths)} {'differ' if paths[1:] else 'differs'}"
         problem += " from the stack" + (f" ({join_words(parts)})" if parts else "")
         remedy = view.advise_update() + ", also after each playbook that writes there"
-        yield Finding(DRIFT, problem, remedy, row.client)
+        yield StatusFinding(DRIFT, problem, remedy, row.client)
 
 
-def _settings_findings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+def _settings_findings(row: ServerRow, view: ClientsView) -> Iterator[StatusFinding]:
     """Report settings that differ but block no credential rotation, such as endpoints."""
     if row.report.error:
-        yield Finding(
+        yield StatusFinding(
             UNUSED, f"{row.address}: " + row.report.error, view.advise_update(), row.client
         )
     for program in row.report.programs:
@@ -163,24 +163,24 @@ def _settings_findings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
         if program.problem:
             problem = f"{row.address}: " + program.problem
             if parts:
-                yield Finding(UNUSED, problem, view.advise_update(), row.client)
+                yield StatusFinding(UNUSED, problem, view.advise_update(), row.client)
             else:
-                yield Finding(REMARK, problem, member=row.client, note=True)
+                yield StatusFinding(REMARK, problem, member=row.client, note=True)
 
 
 def _changed_file_findings(
     row: ServerRow, obstacles: Sequence[ServerObstacle]
-) -> Iterator[Finding]:
+) -> Iterator[StatusFinding]:
     if any(each.server == row.address and each.reason is Reason.NOT_RELOADED for each in obstacles):
         problem = (
             f"the files of Patroni on {row.address} have changed since it was seen to load them, so"
             " it may hold another login. Their login works: unless you have reloaded Patroni"
             " since, do so before you restart or reboot a member by hand"
         )
-        yield Finding(CHANGED, problem, member=row.client, note=True)
+        yield StatusFinding(CHANGED, problem, member=row.client, note=True)
 
 
-def _login_findings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+def _login_findings(row: ServerRow, view: ClientsView) -> Iterator[StatusFinding]:
     if error := next((each.login_error for each in row.settings if each.login_error), ""):
         look = by_hand(Action.LOOK, "make sure that it can read its files and reach the members")
         remedy = view.advise_update() if row.report.outdated else look
@@ -189,10 +189,10 @@ def _login_findings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
             address=row.address,
             error=error,
         )
-        yield Finding(LOGIN_FAILS, problem, remedy, row.client)
+        yield StatusFinding(LOGIN_FAILS, problem, remedy, row.client)
 
 
-def _expiry_findings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
+def _expiry_findings(row: ServerRow, view: ClientsView) -> Iterator[StatusFinding]:
     now = view.observation.agreed_time
     if row.end and expires_soon(row.end, now):
         problem = f"the certificate on {row.address} {describe_expiry(row.end, now)}"
@@ -200,4 +200,4 @@ def _expiry_findings(row: ServerRow, view: ClientsView) -> Iterator[Finding]:
             remedy = by_hand(Action.REFER, "it is not the stack's, so follow the other findings")
         else:
             remedy = view.advise_update() + ", which renews it"
-        yield Finding(EXPIRING, problem, remedy, row.client)
+        yield StatusFinding(EXPIRING, problem, remedy, row.client)

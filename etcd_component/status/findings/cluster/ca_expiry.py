@@ -8,7 +8,7 @@ from etcd_component.shared.diagnosis.finding_type import FindingType, Section, T
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.pki.certificates import Certificate
 from etcd_component.shared.values.times import DAY
-from etcd_component.status.results import ClusterView, Finding
+from etcd_component.status.results import ClusterView, StatusFinding
 
 CA_EXPIRING = FindingType(
     "ca-expiring",
@@ -19,7 +19,7 @@ CA_EXPIRING = FindingType(
 )
 
 
-def ca_expiry_findings(view: ClusterView) -> Iterator[Finding]:
+def ca_expiry_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Note the first expiry in the members' chains, unless their own CA is already invalid.
 
     etcd and the status treat an intermediate CA as a root. OpenSSL, and so Patroni, verifies the
@@ -39,7 +39,7 @@ def ca_expiry_findings(view: ClusterView) -> Iterator[Finding]:
             f" {datetime.fromtimestamp(end, UTC):%Y-%m-%d}, which cuts off clients such as Patroni;"
             " renew or rotate it: see `etcd-cluster help certificates`"
         )
-        yield Finding(CA_EXPIRING, message, note=True)
+        yield StatusFinding(CA_EXPIRING, message, note=True)
 
 
 def _chain(signed: Certificate, bundle: Sequence[Certificate]) -> Iterator[Certificate]:

@@ -6,7 +6,7 @@ from etcd_component.advice.remedy import Action, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, DefragFacts
-from etcd_component.status.results import ClusterView, Finding, Row
+from etcd_component.status.results import ClusterView, Row, StatusFinding
 
 DEFRAG_TIMER = FindingType(
     "defrag-timer",
@@ -37,7 +37,7 @@ def last_defragmented(rows: Iterable[Row]) -> tuple[str, DefragFacts] | None:
     return max(timers, key=lambda timer: timer[1].finished, default=None)
 
 
-def defrag_findings(view: ClusterView) -> Iterator[Finding]:
+def defrag_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report timers that differ from the stack, or leave work undone."""
     for row in view.rows:
         rule = row.declared.files.defrag if row.declared and row.declared.files else ""
@@ -54,4 +54,6 @@ def defrag_findings(view: ClusterView) -> Iterator[Finding]:
             is_new = timer.failures < _PATIENCE
             words = "find out what stops the defragmentation (see `etcd-cluster help defrag`): "
             look = Manual(Action.LOOK, words + timer.error.removesuffix("."), row.name)
-            yield Finding(DEFRAG_FAILED, timer.error, Remedy("", look=look), row.name, note=is_new)
+            yield StatusFinding(
+                DEFRAG_FAILED, timer.error, Remedy("", look=look), row.name, note=is_new
+            )

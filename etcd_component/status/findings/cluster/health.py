@@ -29,7 +29,7 @@ from etcd_component.shared.diagnosis.finding_type import (
 from etcd_component.shared.space.defrag import is_safe
 from etcd_component.status.collect import access
 from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
-from etcd_component.status.results import ClusterView, Finding, Observation, Row
+from etcd_component.status.results import ClusterView, Observation, Row, StatusFinding
 
 RBAC_OFF = FindingType(
     "rbac-off",
@@ -86,7 +86,7 @@ _CHECK_LOGIN = Remedy(
 )
 
 
-def cluster_findings(view: ClusterView) -> Iterator[Finding]:
+def cluster_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report on authentication, users, roles and alarms."""
     observation, rows = view.observation, view.rows
     status = observation.status
@@ -98,13 +98,17 @@ def cluster_findings(view: ClusterView) -> Iterator[Finding]:
     if not status.rbac and observation.cluster.is_auth_off:
         logins = Manual(Action.OTHER, "give the clients their logins")
         remedy = Remedy("{logins}, then {on}", logins=logins, on=_AUTH_ON)
-        yield Finding(RBAC_OFF, message, remedy, note=True)
+        yield StatusFinding(RBAC_OFF, message, remedy, note=True)
     elif first and not status.rbac:
         yield first.repair_finding(RBAC_OFF, message)
     elif status.members is not None and observation.cluster.is_auth_off:
-        yield Finding(RBAC_ON, "authentication was enabled outside the stack", _AUTH_ON, note=True)
+        yield StatusFinding(
+            RBAC_ON, "authentication was enabled outside the stack", _AUTH_ON, note=True
+        )
     if view.has_quorum and status.members is None:
-        yield Finding(NO_LIST, f"members and alarms are unknown: {status.error}", _CHECK_LOGIN)
+        yield StatusFinding(
+            NO_LIST, f"members and alarms are unknown: {status.error}", _CHECK_LOGIN
+        )
     if first:
         yield from _access_findings(observation, first)
     corrupt = [alarm.member_id for alarm in status.alarms if alarm.kind == CORRUPT]
@@ -116,10 +120,10 @@ def cluster_findings(view: ClusterView) -> Iterator[Finding]:
         member = names.get(alarm.member_id, "")
         if alarm.kind == NOSPACE:
             remedy = _nospace_remedy(observation, rows)
-            yield Finding(ALARM, "alarm NOSPACE: writes are rejected", remedy, member)
+            yield StatusFinding(ALARM, "alarm NOSPACE: writes are rejected", remedy, member)
         else:
             look = Remedy("see {alarms}", alarms=Command("etcdctl alarm list")).as_partial()
-            yield Finding(ALARM, f"alarm {alarm.kind}", look, member)
+            yield StatusFinding(ALARM, f"alarm {alarm.kind}", look, member)
 
 
 def _nospace_remedy(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
@@ -154,31 +158,31 @@ _FIND_MAJORITY = Remedy(
 )
 
 
-def _corrupt_finding(member_id: int, rows: tuple[Row, ...], *, alone: bool) -> Finding:
+def _corrupt_finding(member_id: int, rows: tuple[Row, ...], *, alone: bool) -> StatusFinding:
     if not member_id:
-        return Finding(ALARM, "alarm CORRUPT without a member ID", _FIND_MAJORITY)
+        return StatusFinding(ALARM, "alarm CORRUPT without a member ID", _FIND_MAJORITY)
     row = next(
         (row for row in rows if row.observed.listed and row.observed.listed.id == member_id), None
     )
     if row is None:
         problem = "alarm CORRUPT of a member that has left the cluster"
         remedy = Remedy("run {disarm}", disarm=Command("etcdctl alarm disarm"))
-        return Finding(ALARM, problem, remedy, f"{member_id:x}")
+        return StatusFinding(ALARM, problem, remedy, f"{member_id:x}")
     if row.declared is None:
         remedy = by_hand(Action.REFER, "remove that member first")
-        return Finding(ALARM, "alarm CORRUPT", remedy, row.name)
+        return StatusFinding(ALARM, "alarm CORRUPT", remedy, row.name)
     # Use the cluster versions that all members report, because the corrupt member may be down. Skip
     # "not_decided", which a member reports just after its start.
     versions = filter(numbers, (row.observed.cluster_version for row in rows))
     if not alone or not alarm_names_corrupt_member(min(versions, key=numbers, default="")):
         others = "" if alone else ", which is not the only one"
-        return Finding(ALARM, f"alarm CORRUPT{others}", _FIND_MAJORITY, row.name)
+        return StatusFinding(ALARM, f"alarm CORRUPT{others}", _FIND_MAJORITY, row.name)
     return rejoin_finding(
         ALARM, "alarm CORRUPT: its data differs from that of the other members", row, rows
     )
 
 
-def _access_findings(observation: Observation, first: Row) -> Iterator[Finding]:
+def _access_findings(observation: Observation, first: Row) -> Iterator[StatusFinding]:
     actual, desired = observation.status.access, observation.cluster.access
     if actual is None or desired is None:
         return
@@ -188,4 +192,4 @@ def _access_findings(observation: Observation, first: Row) -> Iterator[Finding]:
     if names := access.describe_unmanaged(desired, actual, hold):
         remedy = unmanaged_advice(serves_pigsty=observation.cluster.serves_pigsty)
         message = Text("not in the {inventory}: {names}", names=names)
-        yield Finding(UNMANAGED, message, remedy, note=True)
+        yield StatusFinding(UNMANAGED, message, remedy, note=True)

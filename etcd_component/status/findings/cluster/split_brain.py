@@ -13,7 +13,7 @@ from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.members import sides
 from etcd_component.shared.members.sides import Side
 from etcd_component.shared.values.parsing import value_in
-from etcd_component.status.results import ClusterView, Finding, Report, Row
+from etcd_component.status.results import ClusterView, Report, Row, StatusFinding
 
 SPLIT_BRAIN = FindingType(
     "split-brain",
@@ -34,11 +34,11 @@ _CHOOSE = Remedy(
 )
 
 
-def split_findings(view: ClusterView) -> Iterator[Finding]:
+def split_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report a split brain, with the state of each side."""
     if view.sides:
         states = "; ".join(_describe_side(side, view.rows) for side in view.sides)
-        yield Finding(SPLIT_BRAIN, f"{sides.describe_split(view.sides)}. {states}", _CHOOSE)
+        yield StatusFinding(SPLIT_BRAIN, f"{sides.describe_split(view.sides)}. {states}", _CHOOSE)
 
 
 def is_serving(side: Side, rows: Iterable[Row]) -> bool:

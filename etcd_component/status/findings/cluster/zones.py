@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import NO_REMEDY, UP, Remedy
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
-from etcd_component.status.results import ClusterView, Finding
+from etcd_component.status.results import ClusterView, StatusFinding
 
 LEADER_ZONE = FindingType(
     "leader-zone",
@@ -14,7 +14,7 @@ LEADER_ZONE = FindingType(
 )
 
 
-def zone_findings(view: ClusterView) -> Iterator[Finding]:
+def zone_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report a leader outside its zone. This is a note, since it only slows writes."""
     zones, rows = view.cluster.zones, view.rows
     leader = next((row.name for row in rows if row.observed.is_leader and row.observed.healthy), "")
@@ -29,4 +29,4 @@ def zone_findings(view: ClusterView) -> Iterator[Finding]:
         ).as_partial()
     else:
         problem += ", which has no healthy voter"
-    yield Finding(LEADER_ZONE, problem, remedy, leader, note=True)
+    yield StatusFinding(LEADER_ZONE, problem, remedy, leader, note=True)

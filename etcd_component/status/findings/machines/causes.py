@@ -5,15 +5,15 @@ from dataclasses import replace
 
 from etcd_component.shared.diagnosis.causes import diagnose
 from etcd_component.status.findings.machines import links
-from etcd_component.status.results import ClusterView, Finding, Row
+from etcd_component.status.results import ClusterView, Row, StatusFinding
 
 
-def cause_findings(view: ClusterView) -> Iterator[Finding]:
+def cause_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report the faults of machines and of the network."""
     return diagnose_rows(view.rows)
 
 
-def diagnose_rows(rows: tuple[Row, ...]) -> Iterator[Finding]:
+def diagnose_rows(rows: tuple[Row, ...]) -> Iterator[StatusFinding]:
     """Yield one finding for each cause.
 
     It takes rows instead of a `ClusterView`, because the view is built from its results.
@@ -27,7 +27,7 @@ def diagnose_rows(rows: tuple[Row, ...]) -> Iterator[Finding]:
     for cause in diagnose(nodes):
         if cause.is_one_sided:
             continue
-        yield Finding(
+        yield StatusFinding(
             cause.type,
             cause.problem,
             cause.remedy,

@@ -6,7 +6,7 @@ from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section
 from etcd_component.shared.space.disk import Disk, advise_on_backup_space, advise_on_full_disk
 from etcd_component.shared.values.sizes import format_size
-from etcd_component.status.results import ClusterView, Finding, Row
+from etcd_component.status.results import ClusterView, Row, StatusFinding
 
 DISK_LOW = FindingType(
     "disk-low",
@@ -23,17 +23,17 @@ BACKUP_SPACE = FindingType(
 )
 
 
-def space_findings(view: ClusterView) -> Iterator[Finding]:
+def space_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report disks that are nearly full, or too small for the planned backups."""
     for row in view.rows:
         for disk in row.facts.disks if row.facts else ():
             yield from _disk_findings(row, disk)
 
 
-def _disk_findings(row: Row, disk: Disk) -> Iterator[Finding]:
+def _disk_findings(row: Row, disk: Disk) -> Iterator[StatusFinding]:
     if disk.data and disk.free < disk.comfortable:
         problem = Text("its data disk is nearly full: {disk}", disk=disk)
-        yield Finding(DISK_LOW, problem, advise_on_full_disk(disk, row.name), row.name)
+        yield StatusFinding(DISK_LOW, problem, advise_on_full_disk(disk, row.name), row.name)
     if disk.backups and disk.backups.planned > disk.backup_room:
         problem = Text(
             "its backups grow to {planned}, but may take only {room} of the disk {disk}, and then"
@@ -42,4 +42,4 @@ def _disk_findings(row: Row, disk: Disk) -> Iterator[Finding]:
             room=format_size(disk.backup_room),
             disk=disk,
         )
-        yield Finding(BACKUP_SPACE, problem, advise_on_backup_space(disk, row.name), row.name)
+        yield StatusFinding(BACKUP_SPACE, problem, advise_on_backup_space(disk, row.name), row.name)

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
-from etcd_component.status.results import ClusterView, Finding
+from etcd_component.status.results import ClusterView, StatusFinding
 
 NOT_PROBED = FindingType(
     "not-probed",
@@ -18,7 +18,7 @@ NOT_PROBED = FindingType(
 _ESSENTIAL_PROBES = {"mounts", "data", "unit"}
 
 
-def probe_findings(view: ClusterView) -> Iterator[Finding]:
+def probe_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report each node whose probes were late or have failed."""
     for row in view.rows:
         unknown = row.facts.readings.unknown if row.facts else ()
@@ -28,7 +28,7 @@ def probe_findings(view: ClusterView) -> Iterator[Finding]:
         if by_reason:
             parts = (f"{join_words(names)} ({reason})" for reason, names in by_reason.items())
             look = f"see `uptime`, `dmesg` and `systemctl status` on {row.name}"
-            yield Finding(
+            yield StatusFinding(
                 NOT_PROBED,
                 f"these parts of its node's report are unknown: {', '.join(parts)}",
                 by_hand(Action.LOOK, look, row.name),

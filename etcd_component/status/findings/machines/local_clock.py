@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.values.times import SKEW, format_age
-from etcd_component.status.results import ClusterView, Finding, Row
+from etcd_component.status.results import ClusterView, Row, StatusFinding
 
 LOCAL_CLOCK = FindingType(
     "local-clock",
@@ -15,7 +15,7 @@ LOCAL_CLOCK = FindingType(
 )
 
 
-def clock_findings(view: ClusterView) -> Iterator[Finding]:
+def clock_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report that this machine's clock differs from the nodes' clocks.
 
     An update uses this machine's clock to check and to date certificates.
@@ -25,7 +25,9 @@ def clock_findings(view: ClusterView) -> Iterator[Finding]:
         problem = f"this machine's clock is {format_age(abs(lead))} {side} the nodes'"
         words = "compare `date -u` here and on the nodes, and set the wrong clock before any update"
         is_harmless = not any(is_hidden_by_clock(row, view) for row in view.rows)
-        yield Finding(LOCAL_CLOCK, problem, by_hand(Action.SET_CLOCK, words), note=is_harmless)
+        yield StatusFinding(
+            LOCAL_CLOCK, problem, by_hand(Action.SET_CLOCK, words), note=is_harmless
+        )
 
 
 def is_hidden_by_clock(row: Row, view: ClusterView) -> bool:

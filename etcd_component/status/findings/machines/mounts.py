@@ -8,7 +8,7 @@ from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
 from etcd_component.shared.protocol.facts import HiddenData
 from etcd_component.shared.values.times import format_utc
-from etcd_component.status.results import ClusterView, Finding, Row
+from etcd_component.status.results import ClusterView, Row, StatusFinding
 
 NOT_MOUNTED = FindingType(
     "not-mounted",
@@ -25,12 +25,12 @@ HIDDEN_DATA = FindingType(
 )
 
 
-def mount_findings(view: ClusterView) -> Iterator[Finding]:
+def mount_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report disks that are not mounted, then data that a mount hides."""
     for row in view.rows:
         if row.facts and (disk := row.facts.missing_disk):
             remedy = Remedy("{fix}; then check again", fix=disk.fix(row.name))
-            yield Finding(NOT_MOUNTED, disk.problem, remedy, row.name, explains=(row.name,))
+            yield StatusFinding(NOT_MOUNTED, disk.problem, remedy, row.name, explains=(row.name,))
     for row in view.rows:
         yield from (
             _hidden_data_finding(row, data) for data in (row.facts.hidden_data if row.facts else ())
@@ -42,7 +42,7 @@ def advise_mounting_first(members: list[str]) -> Remedy:
     return by_hand(Action.REFER, f"first mount the disk of {join_words(members)}")
 
 
-def _hidden_data_finding(row: Row, data: HiddenData) -> Finding:
+def _hidden_data_finding(row: Row, data: HiddenData) -> StatusFinding:
     copy = f"{data.mount}.hidden-{row.name}-{data.written}"
     script = f"umount -l {shlex.quote(data.mount)} && mv -T {shlex.join([data.directory, copy])}"
     what = (
@@ -63,4 +63,4 @@ def _hidden_data_finding(row: Row, data: HiddenData) -> Finding:
             "decide which data to keep (see `etcd-cluster help nodes/data-under-a-mount`)",
         ),
     )
-    return Finding(HIDDEN_DATA, problem, remedy, row.name, note=data.is_same_member)
+    return StatusFinding(HIDDEN_DATA, problem, remedy, row.name, note=data.is_same_member)

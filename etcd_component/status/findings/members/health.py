@@ -33,9 +33,9 @@ from etcd_component.status.findings.nodes.units import UNIT_DOWN
 from etcd_component.status.results import (
     RUN_UPDATE,
     ClusterView,
-    Finding,
     RemedyKind,
     Row,
+    StatusFinding,
 )
 
 NOT_A_MEMBER = FindingType(
@@ -154,7 +154,7 @@ _REPLACE_KEPT = Remedy(
 )
 
 
-def member_findings(view: ClusterView) -> Iterator[Finding]:
+def member_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report on each declared member and its node, member by member."""
     observation, rows = view.observation, view.rows
     for row in rows:
@@ -170,7 +170,7 @@ def member_findings(view: ClusterView) -> Iterator[Finding]:
             yield not_inspected_finding(row, facts)
         elif member.files is None:
             message = "the last `pulumi up` ended before this member was complete"
-            yield Finding(NOT_FINISHED, message, RUN_UPDATE, row.name)
+            yield StatusFinding(NOT_FINISHED, message, RUN_UPDATE, row.name)
         elif facts is not None:
             # While the CA is invalid, omit a stopped unit that is only a symptom. Its repair would
             # need a connection to etcd, and the update with a new CA restarts the member anyway.
@@ -184,7 +184,7 @@ def member_findings(view: ClusterView) -> Iterator[Finding]:
                     yield finding
 
 
-def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
+def _membership_findings(row: Row, member: DesiredMember) -> Iterator[StatusFinding]:
     if row.is_unlisted:
         yield row.rejoin_finding(
             NOT_A_MEMBER,
@@ -207,13 +207,13 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
             add=Manual(Action.OTHER, Text("declare its machine again, with a new {etcd_seq}")),
             again=UP,
         )
-        yield Finding(IS_VOTER, "is a voter, but declared as a learner", remedy, row.name)
+        yield StatusFinding(IS_VOTER, "is a voter, but declared as a learner", remedy, row.name)
     if member.peer_url not in entry.peer_urls:
         peer = ",".join(entry.peer_urls)
         message = f"its peer URL in the cluster is {peer} instead of {member.peer_url}"
         url = shlex.quote(member.peer_url)
         update = Command(f"etcdctl member update {entry.id:x} --peer-urls={url}")
-        yield Finding(PEER_URL, message, Remedy("run {update}", update=update), row.name)
+        yield StatusFinding(PEER_URL, message, Remedy("run {update}", update=update), row.name)
 
 
 def _first_der(pem: str) -> bytes:
@@ -233,12 +233,12 @@ def _has_postdated_ca(member: DesiredMember, now: float) -> bool:
 
 def _answer_findings(
     row: Row, member: DesiredMember, now: float, rows: tuple[Row, ...], ssh_error: str
-) -> Iterator[Finding]:
+) -> Iterator[StatusFinding]:
     status = row.observed
     is_kept = member.files is not None and member.files.is_kept
     if is_kept and (status.expired or _has_expired_ca(member, now)):
         problem = "its certificate or its CA has expired"
-        yield Finding(CERTIFICATE_EXPIRED, problem, _REPLACE_KEPT, row.name)
+        yield StatusFinding(CERTIFICATE_EXPIRED, problem, _REPLACE_KEPT, row.name)
     elif _has_expired_ca(member, now):
         problem = "its CA has expired, so it accepts no new connection"
         remedy = Remedy(
@@ -248,7 +248,7 @@ def _answer_findings(
             ),
             up=UP,
         )
-        yield Finding(CA_EXPIRED, problem, remedy, row.name)
+        yield StatusFinding(CA_EXPIRED, problem, remedy, row.name)
     elif _has_postdated_ca(member, now):
         problem = "its CA is not valid yet, because a clock was ahead or this machine's is behind"
         remedy = Remedy(
@@ -256,18 +256,18 @@ def _answer_findings(
             check=Manual(Action.LOOK, "check the clocks of this machine and of the nodes"),
             up=UP,
         )
-        yield Finding(CA_POSTDATED, problem, remedy, row.name)
+        yield StatusFinding(CA_POSTDATED, problem, remedy, row.name)
     elif status.expired:
         problem = "its certificate has expired"
-        yield Finding(CERTIFICATE_EXPIRED, problem, _RENEW, row.name)
+        yield StatusFinding(CERTIFICATE_EXPIRED, problem, _RENEW, row.name)
     elif status.error:
         yield no_answer_finding(row, ssh_error, rows)
     elif not status.healthy:
         remedy = advise_on_lost_quorum(row, rows) or row.unknown_cause
-        yield Finding(NOT_HEALTHY, f"unhealthy: {row.observed.health}", remedy, row.name)
+        yield StatusFinding(NOT_HEALTHY, f"unhealthy: {row.observed.health}", remedy, row.name)
 
 
-def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Finding]:
+def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[StatusFinding]:
     status = row.observed
     if status.error:
         return
@@ -275,25 +275,25 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
         message = (
             f"{row.observed.address} is unreachable from here; queried through a node over SSH"
         )
-        yield Finding(VIA_NODE, message, member=row.name, note=True)
+        yield StatusFinding(VIA_NODE, message, member=row.name, note=True)
     if status.version != member.version and (member.files is None or member.files.rolled_out):
         message = f"runs etcd {status.version} instead of {member.version}"
         yield row.repair_finding(VERSION_RUNNING, message)
     if row.lag is not None and row.lag >= LAG:
-        yield Finding(
+        yield StatusFinding(
             RAFT_LAG, f"{row.lag} Raft entries behind the leader", row.unknown_cause, row.name
         )
     if status.quota and is_tight(status):
         percent = status.size * 100 // status.quota
         message = f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes"
         if is_full(status):
-            yield Finding(QUOTA, message, _GROW, row.name)
+            yield StatusFinding(QUOTA, message, _GROW, row.name)
         else:
-            yield Finding(QUOTA, message, _DEFRAG, row.name)
+            yield StatusFinding(QUOTA, message, _DEFRAG, row.name)
     days = int((status.expires - now) // DAY)
     if days < EXPIRY_DAYS:
         remedy = _REPLACE_KEPT if member.files and member.files.is_kept else _RENEW
         message = f"its certificate expires in {days} days"
-        yield Finding(CERTIFICATE_EXPIRING, message, remedy, row.name)
+        yield StatusFinding(CERTIFICATE_EXPIRING, message, remedy, row.name)
     if member.files and _first_der(member.files.certificate) != status.certificate:
         yield row.repair_finding(CERTIFICATE_SERVED, "serves another certificate than the stack's")

@@ -6,7 +6,7 @@ from etcd_component.etcd_api.quorum import may_remove
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM, find_overwritten_index
 from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
-from etcd_component.status.results import ClusterView, Finding, Row
+from etcd_component.status.results import ClusterView, Row, StatusFinding
 
 WRITES_ONLY_HERE = FindingType(
     "writes-only-here",
@@ -20,7 +20,7 @@ _LEADER_CRASH = "need non-empty snapshot"
 """Raft panics with this text in a leader that has no snapshot, and whose follower is ahead."""
 
 
-def lost_write_findings(view: ClusterView) -> Iterator[Finding]:
+def lost_write_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report each member that has writes which the others lost."""
     rows = view.rows
     ahead, crashed = members_ahead(rows), crashed_leaders(rows)

@@ -16,7 +16,7 @@ from etcd_component.shared.members import next_start
 from etcd_component.shared.members.next_start import StartObstacle, describe_obstacles
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
-from etcd_component.status.results import Finding, Row
+from etcd_component.status.results import Row, StatusFinding
 
 CANNOT_RESTART = FindingType(
     "cannot-restart",
@@ -40,7 +40,7 @@ _RESTORE = Remedy(
 
 def start_findings(
     row: Row, facts: Facts, rows: tuple[Row, ...], *, has_drift: bool
-) -> Iterator[Finding]:
+) -> Iterator[StatusFinding]:
     """Report what would keep a member from starting again.
 
     `has_drift` says whether other findings already ask for a repair of its files.
@@ -48,11 +48,11 @@ def start_findings(
     obstacles = facts.start_obstacles
     if of_data := [each for each in obstacles if each.is_of_data]:
         remedy = _data_remedy(row, facts, rows, of_data)
-        yield Finding(CANNOT_RESTART, describe_obstacles(of_data), remedy, row.name)
+        yield StatusFinding(CANNOT_RESTART, describe_obstacles(of_data), remedy, row.name)
     for each in obstacles:
         if each.kind == next_start.MACHINE:
             remedy = by_hand(Action.OTHER, f"{each.cure} on {row.name}", row.name)
-            yield Finding(CANNOT_RESTART, describe_obstacles([each]), remedy, row.name)
+            yield StatusFinding(CANNOT_RESTART, describe_obstacles([each]), remedy, row.name)
         elif each.kind == next_start.INSTALLATION and not has_drift:
             yield row.repair_finding(CANNOT_RESTART, describe_obstacles([each]))
 

@@ -7,7 +7,7 @@ from etcd_component.advice.text import change_in_both
 from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.ssh.diagnosis.failures import closed_port_advice
-from etcd_component.status.results import ClusterView, Finding, Row
+from etcd_component.status.results import ClusterView, Row, StatusFinding
 
 NO_ANSWER = FindingType(
     "no-answer",
@@ -34,7 +34,7 @@ _WAIT = Manual(Action.LOOK, "if the network has only just come back, check again
 """The advice to wait. After a network cut, TCP may take two minutes to retransmit."""
 
 
-def no_answer_finding(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Finding:
+def no_answer_finding(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> StatusFinding:
     """Return the finding about a member that does not answer.
 
     `ssh_error` says why its node was not inspected. It is empty unless an inspection has failed.
@@ -73,10 +73,10 @@ def no_answer_finding(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Findin
             " (see `etcd-cluster help dead-machine`)",
             start=Manual(Action.START_MACHINE, words, row.name),
         )
-    return Finding(NO_ANSWER, f"{problem} at {seen.address}: {seen.error}", remedy, row.name)
+    return StatusFinding(NO_ANSWER, f"{problem} at {seen.address}: {seen.error}", remedy, row.name)
 
 
-def not_inspected_finding(row: Row, ssh_error: str) -> Finding:
+def not_inspected_finding(row: Row, ssh_error: str) -> StatusFinding:
     """Return the finding about a node whose facts are missing."""
     remedy = NO_REMEDY  # The finding that its member does not answer says what to do.
     if row.ssh_failure or _shows_life(row):
@@ -84,16 +84,16 @@ def not_inspected_finding(row: Row, ssh_error: str) -> Finding:
     elif not row.observed.was_queried:
         remedy = Remedy("if it is off, {start}", start=row.start_machine)
     problem = row.ssh_failure.problem if row.ssh_failure else ssh_error
-    return Finding(
+    return StatusFinding(
         NOT_INSPECTED, "node not inspected: " + problem, remedy, row.name, host=row.ssh_host
     )
 
 
-def limit_findings(view: ClusterView) -> Iterator[Finding]:
+def limit_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Note the nodes that will stop answering after a few logins."""
     for row in view.rows:
         if row.facts and row.facts.ssh_limit:
-            yield Finding(SSH_LIMIT, row.facts.ssh_limit, member=row.name, note=True)
+            yield StatusFinding(SSH_LIMIT, row.facts.ssh_limit, member=row.name, note=True)
 
 
 def _login_remedy(row: Row, ssh_error: str) -> Remedy:

@@ -7,7 +7,7 @@ from etcd_component.shared.diagnosis.finding_type import FindingType
 from etcd_component.shared.members.version import advise_finishing_without, is_change
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.status.results import COPY_IS_KEPT, Finding, Row
+from etcd_component.status.results import COPY_IS_KEPT, Row, StatusFinding
 
 _RESTORE = Remedy(
     "restore a snapshot",
@@ -27,7 +27,7 @@ def rejoin_finding(
     row: Row,
     rows: tuple[Row, ...],
     kept: str = COPY_IS_KEPT,
-) -> Finding:
+) -> StatusFinding:
     """Return a finding that advises a rejoin if the other voters have a quorum without it.
 
     Otherwise the finding advises what to do first, or a restore.
@@ -41,7 +41,7 @@ def rejoin_finding(
     needed = quorum(len(voters) or 1)
     if voters and may_remove(len(voters), healthy):
         if first := _version_remedy(row, voters):
-            return Finding(type_, problem, first, row.name)
+            return StatusFinding(type_, problem, first, row.name)
         return row.rejoin_finding(type_, problem, "remove it and let it join again", kept)
     if len(voters) == 1:
         fix = Remedy("no other member has the data: {restore}", restore=_RESTORE)
@@ -52,7 +52,7 @@ def rejoin_finding(
             healthy=healthy,
             first=_no_quorum_remedy([voter for voter in voters if voter is not row], needed),
         )
-    return Finding(type_, problem, fix, row.name)
+    return StatusFinding(type_, problem, fix, row.name)
 
 
 def _no_quorum_remedy(others: list[Row], needed: int) -> Remedy:

@@ -18,7 +18,7 @@ from etcd_component.shared.diagnosis.finding_type import (
     Urgency,
 )
 from etcd_component.status.collect.desired import DesiredMember
-from etcd_component.status.results import ClusterView, Finding, Observation, Row
+from etcd_component.status.results import ClusterView, Observation, Row, StatusFinding
 
 OTHER_MEMBER = FindingType(
     "other-member",
@@ -49,7 +49,7 @@ def find_replacement(observation: Observation, member: DesiredMember) -> str:
     return "" if is_recorded or _parse_number(cluster.name, name) is None else name
 
 
-def unrecorded_findings(view: ClusterView) -> Iterator[Finding]:
+def unrecorded_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report each member that the state lacks, or has under another number."""
     cluster, explained = view.cluster, set()
     for member in cluster.members:
@@ -67,7 +67,7 @@ def _parse_number(cluster: str, name: str) -> int | None:
     return int(match[1]) if match else None
 
 
-def _other_member_finding(cluster: str, member: DesiredMember, name: str) -> Finding:
+def _other_member_finding(cluster: str, member: DesiredMember, name: str) -> StatusFinding:
     problem = (
         f"the state has it on {urlsplit(member.peer_url).hostname}, but that machine holds {name},"
         " so the state is older than the cluster"
@@ -77,10 +77,10 @@ def _other_member_finding(cluster: str, member: DesiredMember, name: str) -> Fin
         seq=Edit("etcd_seq", _parse_number(cluster, name), member.name),
         up=UP,
     )
-    return Finding(OTHER_MEMBER, problem, remedy, member.name)
+    return StatusFinding(OTHER_MEMBER, problem, remedy, member.name)
 
 
-def _unknown_member_finding(cluster: str, row: Row) -> Finding:
+def _unknown_member_finding(cluster: str, row: Row) -> StatusFinding:
     listed = row.observed.listed
     assert listed is not None
     kind = "learner" if listed.is_learner else "voter"
@@ -104,4 +104,4 @@ def _unknown_member_finding(cluster: str, row: Row) -> Finding:
             declare=Manual(Action.OTHER, declare),
             up=UP,
         ).with_alternatives("if its machine is gone or not this stack's, " + remedy)
-    return Finding(UNKNOWN_MEMBER, problem, remedy, row.name)
+    return StatusFinding(UNKNOWN_MEMBER, problem, remedy, row.name)

@@ -13,7 +13,7 @@ from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.shared.values.parsing import from_base64
 from etcd_component.status.collect.desired import Files
-from etcd_component.status.results import RUN_UPDATE, Finding, Row
+from etcd_component.status.results import RUN_UPDATE, Row, StatusFinding
 
 SETTINGS = FindingType(
     "settings",
@@ -98,7 +98,7 @@ FORMER_FILES = FindingType(
 _MAX_DIFF_LINES = 6
 
 
-def file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
+def file_findings(row: Row, files: Files, facts: Facts) -> Iterator[StatusFinding]:
     """Report the configuration, unit and certificates that differ from the stack's."""
     if diff := _diff(files.settings, facts.configuration):
         yield row.repair_finding(SETTINGS, "etcd.yaml differs from the stack", diff)
@@ -130,7 +130,7 @@ def file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
         yield row.repair_finding(HOLD, message)
     if missed := ", ".join(files.missed_revocations):
         message = f"it has missed an update, and may still accept revoked certificates ({missed})"
-        yield Finding(REVOCATION_PENDING, message, RUN_UPDATE, row.name)
+        yield StatusFinding(REVOCATION_PENDING, message, RUN_UPDATE, row.name)
     if facts.has_unreadable_backup_settings:
         message = "the settings of its backups cannot be read, so it takes none"
         yield row.repair_finding(BACKUP_SETTINGS, message)
@@ -139,7 +139,7 @@ def file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
         yield row.repair_finding(PIGSTY_PATHS, message)
 
 
-def exporter_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
+def exporter_findings(row: Row, files: Files, facts: Facts) -> Iterator[StatusFinding]:
     """Report an exporter of node metrics that is missing, stopped or modified."""
     units = "".join(files.exporter)
     if units and facts.exporter != _sha256(units):
@@ -151,7 +151,7 @@ def exporter_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]
         yield row.repair_finding(EXPORTER, message)
 
 
-def fence_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
+def fence_findings(row: Row, files: Files, facts: Facts) -> Iterator[StatusFinding]:
     """Report a fence that does not run."""
     if facts.runs_the_fence:
         return
@@ -161,17 +161,17 @@ def fence_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
     else:
         # An earlier release made the last update.
         remedy = Remedy("the next {up} installs it", up=UP)
-        yield Finding(FENCE, problem, remedy, row.name, note=True)
+        yield StatusFinding(FENCE, problem, remedy, row.name, note=True)
 
 
-def former_tool_findings(row: Row, facts: Facts) -> Iterator[Finding]:
+def former_tool_findings(row: Row, facts: Facts) -> Iterator[StatusFinding]:
     """Report what the former tool has changed since the adoption."""
     for change in facts.harmful_changes:
         yield row.repair_finding(FORMER_TOOL, change)
     if facts.harmless_changes:
         changes = ", ".join(facts.harmless_changes)
         message = f"since the adoption, {changes}; the member does not use these files"
-        yield Finding(FORMER_FILES, message, member=row.name, note=True)
+        yield StatusFinding(FORMER_FILES, message, member=row.name, note=True)
 
 
 def _expected_revocation_list(files: Files, facts: Facts) -> str:

@@ -20,7 +20,7 @@ from etcd_component.status.findings.nodes.files import (
 from etcd_component.status.findings.nodes.python import python_findings
 from etcd_component.status.findings.nodes.services import service_findings
 from etcd_component.status.findings.nodes.units import unit_findings
-from etcd_component.status.results import RUN_UPDATE, Finding, Row
+from etcd_component.status.results import RUN_UPDATE, Row, StatusFinding
 
 OWNER = FindingType(
     "owner",
@@ -110,7 +110,7 @@ _DELETE_STACK = by_hand(
 
 def node_findings(
     row: Row, version: str, files: Files, facts: Facts, rows: tuple[Row, ...]
-) -> Iterator[Finding]:
+) -> Iterator[StatusFinding]:
     """Report on an inspected node, which should have this version and these files."""
     # An instance that is not in the member list has lost nothing: it never joined, or was removed.
     is_member = row.observed.listed.started if row.observed.listed else not row.is_unlisted
@@ -123,10 +123,10 @@ def node_findings(
         return
     if facts.owner not in {files.owner, ""}:
         message = "the node is claimed by another stack, which alone can change it"
-        yield Finding(OWNER, message, _DELETE_STACK, row.name, explains=(row.name,))
+        yield StatusFinding(OWNER, message, _DELETE_STACK, row.name, explains=(row.name,))
         return  # Its files are the other stack's, and no repair would be accepted.
     for dependent in facts.dependents:
-        yield Finding(
+        yield StatusFinding(
             DEPENDENT_UNIT,
             dependent.problem,
             dependent.fix,
@@ -154,7 +154,7 @@ def node_findings(
     ]
     if not files.rolled_out:
         message = "the last `pulumi up` ended before it had recorded this member's restart"
-        yield Finding(NOT_FINISHED, message, RUN_UPDATE, row.name)
+        yield StatusFinding(NOT_FINISHED, message, RUN_UPDATE, row.name)
     yield from start_findings(row, facts, rows, has_drift=bool(drift))
     yield from drift
     yield from unit_findings(row, facts, rows, has_drift=bool(drift or facts.harmful_changes))
@@ -164,7 +164,7 @@ def node_findings(
     yield from former_tool_findings(row, facts)
 
 
-def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) -> Finding:
+def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) -> StatusFinding:
     """Return the finding for a member whose node has lost its files or its data."""
     if facts.data == "whole":
         message = (
@@ -184,7 +184,7 @@ def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) 
 
 def _data_findings(
     row: Row, facts: Facts, rows: tuple[Row, ...], *, is_applied: bool
-) -> Iterator[Finding]:
+) -> Iterator[StatusFinding]:
     if any(each.is_of_data for each in facts.start_obstacles):
         return  # The process still has the data, and `start_findings` says how to save it.
     if facts.stage == "lost":
@@ -199,7 +199,7 @@ def _data_findings(
         # Advise a repair, because an update without an edit would run no step.
         yield row.repair_finding(NOT_JOINED, "has not joined the cluster yet")
     elif facts.stage != "joined":
-        yield Finding(NOT_JOINED, "has not joined the cluster yet", RUN_UPDATE, row.name)
+        yield StatusFinding(NOT_JOINED, "has not joined the cluster yet", RUN_UPDATE, row.name)
 
 
 def _version_problems(desired: str, facts: Facts) -> Iterator[str]:

@@ -7,7 +7,7 @@ from etcd_component.remote_agent import agent_file
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.collect.desired import Files
-from etcd_component.status.results import Finding, Row
+from etcd_component.status.results import Row, StatusFinding
 
 PYTHON_LOST = FindingType(
     "python-lost",
@@ -18,7 +18,7 @@ PYTHON_LOST = FindingType(
 )
 
 
-def python_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
+def python_findings(row: Row, files: Files, facts: Facts) -> Iterator[StatusFinding]:
     """Report a node whose installed agent cannot start, although it has another Python."""
     if not (python := facts.lost_python):
         return
@@ -30,11 +30,11 @@ def python_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
         # Removing a member runs the installed agent and does not upgrade it, so Python must be
         # restored by hand.
         words = f"install {python} again, or make it a link to any Python 3.9 or newer"
-        yield Finding(PYTHON_LOST, problem, by_hand(Action.OTHER, words, row.name), row.name)
+        yield StatusFinding(PYTHON_LOST, problem, by_hand(Action.OTHER, words, row.name), row.name)
     elif files.rolled_out and files.program == agent_file.sha256():
         # The state already records the current agent, so an update without an edit would run no
         # step.
         yield row.repair_finding(PYTHON_LOST, problem)
     else:
         remedy = Remedy("{up} installs one that finds another Python", up=UP)
-        yield Finding(PYTHON_LOST, problem, remedy, row.name)
+        yield StatusFinding(PYTHON_LOST, problem, remedy, row.name)

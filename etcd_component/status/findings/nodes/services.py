@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section
 from etcd_component.shared.machine.node_services import SERVICES
-from etcd_component.status.results import Finding, Row
+from etcd_component.status.results import Row, StatusFinding
 
 UNMANAGED_SERVICE = FindingType(
     "unmanaged-service",
@@ -24,7 +24,7 @@ def find_unmanaged_services(row: Row) -> list[str]:
     return [name for name in row.facts.services if name not in files.services]
 
 
-def service_findings(row: Row) -> Iterator[Finding]:
+def service_findings(row: Row) -> Iterator[StatusFinding]:
     """Report each unmanaged service."""
     for service in (each for each in SERVICES if each.name in find_unmanaged_services(row)):
         message = Text(

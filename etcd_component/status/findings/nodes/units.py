@@ -11,7 +11,7 @@ from etcd_component.shared.members.divergence import PROBLEM
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.findings.members.quorum_advice import advise_on_lost_quorum
 from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
-from etcd_component.status.results import Finding, Row
+from etcd_component.status.results import Row, StatusFinding
 
 UNIT_DOWN = FindingType(
     "unit-down",
@@ -89,19 +89,19 @@ _OTHER_HISTORY = re.compile("conflict with committed|inconsistency")
 
 def unit_findings(
     row: Row, facts: Facts, rows: tuple[Row, ...], *, has_drift: bool
-) -> Iterator[Finding]:
+) -> Iterator[StatusFinding]:
     """Report a unit that is down, disabled or changed, and an etcd that needs a restart."""
     crash = facts.crash
     if facts.stage == "lost" and facts.unit != "active":
         # etcd does not start without its data, so a repair would not help.
-        yield Finding(UNIT_DOWN, f"its systemd unit is {facts.unit}", member=row.name)
+        yield StatusFinding(UNIT_DOWN, f"its systemd unit is {facts.unit}", member=row.name)
     elif facts.stage == "joined" and _OTHER_HISTORY.search(crash):
         problem = f"etcd cannot run with its data: {crash}; either that is damaged, or it {PROBLEM}"
         kept = "a copy of its data is kept, which in the second case is THE ONLY COPY of them"
         yield rejoin_finding(DATA_BROKEN, problem, row, rows, kept)
     elif row.is_waiting and (remedy := advise_on_lost_quorum(row, rows)).steps:
         problem = "etcd is running, and waits for a quorum"
-        yield Finding(UNIT_DOWN, problem, remedy, row.name)
+        yield StatusFinding(UNIT_DOWN, problem, remedy, row.name)
     elif facts.unit != "active" and facts.crash_kind == "data" and facts.stage == "joined":
         yield rejoin_finding(DATA_BROKEN, f"etcd cannot run with its data: {crash}", row, rows)
     elif facts.unit != "active":
@@ -115,10 +115,10 @@ def unit_findings(
         yield row.repair_finding(UNIT_NOT_LOADED, message)
     for path in facts.drop_ins:
         message = f"the drop-in {path} changes the systemd unit"
-        yield Finding(DROP_IN, message, member=row.name, note=True)
+        yield StatusFinding(DROP_IN, message, member=row.name, note=True)
 
 
-def _unit_down_finding(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
+def _unit_down_finding(row: Row, facts: Facts, *, has_drift: bool) -> StatusFinding:
     """Return the finding about a unit that is down.
 
     `has_drift` says whether the files or the binary on the node differ from the stack's.
@@ -140,7 +140,7 @@ def _unit_down_finding(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
             remedy = remedy.with_alternatives("or, " + NEW_ADDRESS)
         # Do not call this the root cause during a move or removal, which may end the error, or if
         # the probes have found a cause.
-        return Finding(
+        return StatusFinding(
             UNIT_DOWN,
             problem,
             remedy,
@@ -167,7 +167,7 @@ def _unit_down_finding(row: Row, facts: Facts, *, has_drift: bool) -> Finding:
         look=row.unknown_cause,
         then=_start_step(row, facts),
     )
-    return Finding(UNIT_DOWN, problem, remedy, row.name)
+    return StatusFinding(UNIT_DOWN, problem, remedy, row.name)
 
 
 def _start_step(row: Row, facts: Facts) -> Command | None:

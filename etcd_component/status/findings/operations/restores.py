@@ -10,7 +10,7 @@ from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.findings.operations.unfinished import UNFINISHED
-from etcd_component.status.results import ClusterView, Finding, Observation
+from etcd_component.status.results import ClusterView, Observation, StatusFinding
 
 MISSED_RESTORE = FindingType(
     "missed-restore",
@@ -34,7 +34,7 @@ FORMER_MEMBER = FindingType(
 )
 
 
-def restore_findings(view: ClusterView) -> Iterator[Finding]:
+def restore_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report an unfinished restore, and members that still have the former data."""
     observation = view.observation
     if view.cluster.restoring:
@@ -50,7 +50,7 @@ def restore_findings(view: ClusterView) -> Iterator[Finding]:
             yield row.rejoin_finding(MISSED_RESTORE, problem, effect)
 
 
-def _unfinished_finding(observation: Observation) -> Finding:
+def _unfinished_finding(observation: Observation) -> StatusFinding:
     number, nodes = observation.cluster.restoring, observation.inspected
     stopped = [name for name, facts in nodes.items() if facts.is_stopped_for_restore]
     problem = f"restore {number} was interrupted or has failed"
@@ -65,7 +65,7 @@ def _unfinished_finding(observation: Observation) -> Finding:
             restore=Edit("etcd_restore", EditKind.DELETE),
             up=UP,
         )
-    return Finding(UNFINISHED[Operation.RESTORE], problem, remedy, alternative=alternative)
+    return StatusFinding(UNFINISHED[Operation.RESTORE], problem, remedy, alternative=alternative)
 
 
 def members_missing_restore(observation: Observation) -> list[str]:
@@ -78,7 +78,7 @@ def members_missing_restore(observation: Observation) -> list[str]:
     ]
 
 
-def report_former_cluster(observation: Observation, missed: list[str]) -> Iterator[Finding]:
+def report_former_cluster(observation: Observation, missed: list[str]) -> Iterator[StatusFinding]:
     """Report members that run with the data from before a restore."""
     listed = {member.id for member in observation.status.members or ()}
     running = [
@@ -104,14 +104,14 @@ def report_former_cluster(observation: Observation, missed: list[str]) -> Iterat
     on_each = {f"on{index}": Command(stop, node or "") for index, node in enumerate(nodes)}
     fix = Remedy("run {on0} there", **on_each)
     if any(status.has_leader for _, _, status in running):
-        yield Finding(
+        yield StatusFinding(
             TWO_CLUSTERS,
             "two clusters accept the same credentials: the one from before the restore takes"
             f" writes on {where}, which the restored one never gets",
             Remedy("{stop}, or cut the power", stop=fix),
         )
     else:
-        yield Finding(
+        yield StatusFinding(
             FORMER_MEMBER,
             f"etcd runs with the data from before the restore on {where}, and takes writes if"
             " it regains its quorum",

@@ -23,7 +23,7 @@ from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.operations.row import Outcome
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.findings.operations.edit_advice import find_correction
-from etcd_component.status.results import RUN_UPDATE, ClusterView, Finding, RemedyKind, Row
+from etcd_component.status.results import RUN_UPDATE, ClusterView, RemedyKind, Row, StatusFinding
 
 UNFINISHED = {
     operation: FindingType(
@@ -55,14 +55,14 @@ _REVERTS = {
 }
 
 
-def adoption_findings(view: ClusterView) -> Iterator[Finding]:
+def adoption_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report an adoption that has stopped after it took over the last member."""
     if view.cluster.adopting:
         problem = "all members are taken over, but later steps have not run"
-        yield Finding(UNFINISHED[Operation.ADOPTION], problem, RUN_UPDATE)
+        yield StatusFinding(UNFINISHED[Operation.ADOPTION], problem, RUN_UPDATE)
 
 
-def unfinished_findings(view: ClusterView) -> Iterator[Finding]:
+def unfinished_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report each half-done operation that has no finding yet."""
     rows, situation, recorded = view.rows, view.situation, view.cluster.situation.under_way
     named = {finding.type for finding in view.findings}
@@ -88,8 +88,11 @@ def _is_ended_by_hand_back(operation: Operation, situation: Situation) -> bool:
 
 
 def _update_finding(
-    operation: Operation, rows: tuple[Row, ...], situation: Situation, others: tuple[Finding, ...]
-) -> Finding:
+    operation: Operation,
+    rows: tuple[Row, ...],
+    situation: Situation,
+    others: tuple[StatusFinding, ...],
+) -> StatusFinding:
     """Return the finding about an operation that `pulumi up` has begun."""
     problem = f"the {operation.noun} has not finished"
     changing = [row.name for row in rows if row.is_changing]
@@ -108,7 +111,7 @@ def _update_finding(
         remedy = corrected
     else:
         remedy = Remedy("run {up} to finish it", up=UP)
-    return Finding(
+    return StatusFinding(
         UNFINISHED[operation],
         problem,
         remedy,
@@ -127,7 +130,7 @@ def _revert_remedy(operation: Operation, situation: Situation, rows: tuple[Row, 
     return Remedy("to take it back, {undo} and run {up}", undo=undo, up=UP)
 
 
-def _destroy_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
+def _destroy_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> StatusFinding:
     """Return the finding about an unfinished destroy.
 
     If the stack has other clusters, its state looks the same after this one was deleted from the
@@ -150,13 +153,13 @@ def _destroy_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         recovery = erased_members.advise_data_recovery(found, shares_stack=cluster.shares_stack)
         if decision.is_refused:
             # The recovery finishes the destroy too, once the last copy of the data is safe.
-            return Finding(type_, problem, recovery)
+            return StatusFinding(type_, problem, recovery)
         # A plain destroy gets this far only after all nodes have agreed to it, so advise finishing
         # it.
         has_data = found.kept is erased_members.Kept.DATA
-        return Finding(type_, problem, finish, alternative=keep if has_data else recovery)
+        return StatusFinding(type_, problem, finish, alternative=keep if has_data else recovery)
     if decision.is_refused:
-        return Finding(
+        return StatusFinding(
             type_,
             f"{problem}; no update can continue: {decision.reason}",
             _ADOPT,
@@ -166,7 +169,7 @@ def _destroy_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     removed = [row.name for row in declared if _is_uninstalled(row)]
     removed += [name for name in (found.gone if found else ()) if name not in removed]
     if declared and not removed:
-        return Finding(type_, problem, keep, alternative=finish)
+        return StatusFinding(type_, problem, keep, alternative=finish)
     problem += f", and has uninstalled {join_words(removed) or 'all members'}"
     rejoin = Remedy(
         "{keep}, then raise {rejoin} on the uninstalled hosts",
@@ -174,7 +177,7 @@ def _destroy_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         rejoin=Edit("etcd_rejoin", EditKind.RAISE),
         up=UP,
     )
-    return Finding(type_, problem, finish, alternative=rejoin if has_quorum else NO_REMEDY)
+    return StatusFinding(type_, problem, finish, alternative=rejoin if has_quorum else NO_REMEDY)
 
 
 def _is_uninstalled(row: Row) -> bool:
@@ -187,7 +190,7 @@ def _is_uninstalled(row: Row) -> bool:
     return not row.declared.is_installed or (row.facts is not None and row.facts.data == "none")
 
 
-def _hand_back_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
+def _hand_back_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> StatusFinding:
     done = [row.name for row in rows if row.is_handed_back]
     # Once any member was handed back, a member without the agent also counts as the former tool's.
     theirs = [row for row in rows if done and row.has_lost_agent]
@@ -214,8 +217,8 @@ def _hand_back_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Findin
     type_, problem = UNFINISHED[Operation.HAND_BACK], "the hand-back has not finished"
     if not done:
         # The interrupted member has its own finding, whose remedy undoes the hand-back.
-        return Finding(type_, problem, alternative=finish)
-    return Finding(type_, f"{problem}: the former tool has {join_words(done)}", finish)
+        return StatusFinding(type_, problem, alternative=finish)
+    return StatusFinding(type_, f"{problem}: the former tool has {join_words(done)}", finish)
 
 
 def _former_tool_step(name: str) -> Manual:
@@ -225,11 +228,11 @@ def _former_tool_step(name: str) -> Manual:
 
 def _node_only_findings(
     operation: Operation, rows: tuple[Row, ...], *, is_updating: bool
-) -> Iterator[Finding]:
+) -> Iterator[StatusFinding]:
     """Note an operation that only the nodes show, such as a killed step. Give no advice."""
     for row in rows:
         if operation in row.under_way:
             message = f"the {operation.noun} has not finished on its node"
             if not is_updating:
                 message += ", although the state has no unfinished update"
-            yield Finding(UNFINISHED[operation], message, member=row.name, note=True)
+            yield StatusFinding(UNFINISHED[operation], message, member=row.name, note=True)

@@ -6,12 +6,12 @@ from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.findings.members.no_answer import not_inspected_finding
 from etcd_component.status.findings.operations.unfinished import UNFINISHED
-from etcd_component.status.results import RUN_UPDATE, ClusterView, Finding
+from etcd_component.status.results import RUN_UPDATE, ClusterView, StatusFinding
 
 NOT_FORMED = FindingType("not-formed", Section.UPDATE, "No update has completed the bootstrap.")
 
 
-def login_findings(view: ClusterView) -> Iterator[Finding]:
+def login_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report the claimed machines that accept no login."""
     if view.is_being_destroyed:
         return
@@ -20,10 +20,10 @@ def login_findings(view: ClusterView) -> Iterator[Finding]:
             yield not_inspected_finding(row, reason)
 
 
-def bootstrap_findings(view: ClusterView) -> Iterator[Finding]:
+def bootstrap_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report what the bootstrap or the adoption has yet to do."""
     if view.is_being_destroyed:
         return
     type_ = UNFINISHED[Operation.ADOPTION] if view.cluster.adopting else NOT_FORMED
     for name, problem in view.cluster.missing:
-        yield Finding(type_, problem, RUN_UPDATE, name)
+        yield StatusFinding(type_, problem, RUN_UPDATE, name)

@@ -11,7 +11,7 @@ from etcd_component.shared.diagnosis.finding_type import FindingType, Section, U
 from etcd_component.shared.patroni import compatibility, learners
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
-from etcd_component.status.results import Finding, Row
+from etcd_component.status.results import Row, StatusFinding
 
 TOO_OLD = FindingType(
     "patroni-too-old",
@@ -35,7 +35,7 @@ SHORT_TIMES = FindingType(
 )
 
 
-def release_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
+def release_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
     """Report Patroni releases that are too old for etcd, or fail when etcd's leader stalls."""
     update = by_hand(
         Action.OTHER,
@@ -53,7 +53,7 @@ def release_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
                 f"Patroni on {some_of(old)} is too old for etcd {etcd}: it cannot renew its lease,"
                 " and so demotes its primary"
             )
-            yield Finding(TOO_OLD, problem, update, scope.name)
+            yield StatusFinding(TOO_OLD, problem, update, scope.name)
             return
     if fragile := [
         f"{each.name} ({each.version})"
@@ -64,15 +64,17 @@ def release_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
             f"Patroni on {some_of(fragile)} may demote its primary when etcd's leader stalls for"
             " three seconds, also in failsafe mode"
         )
-        yield Finding(FRAGILE, problem, update, scope.name, note=True)
+        yield StatusFinding(FRAGILE, problem, update, scope.name, note=True)
 
 
-def learner_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
+def learner_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
     """Note each learner that Patroni can pick, even if the scope's member keys have expired."""
     for row in view.etcd.rows:
         if learners.can_be_picked(row.observed):
             problem = f"Patroni can pick the learner {row.name}. {learners.CONSEQUENCE}"
-            yield Finding(FRAGILE, problem, _advise_on_learner(row, view), scope.name, note=True)
+            yield StatusFinding(
+                FRAGILE, problem, _advise_on_learner(row, view), scope.name, note=True
+            )
 
 
 def _advise_on_learner(row: Row, view: PostgresView) -> Remedy:
@@ -85,7 +87,7 @@ def _advise_on_learner(row: Row, view: PostgresView) -> Remedy:
     return by_hand(Action.DECIDE, learners.HIDE_WITH_CLIENT)
 
 
-def time_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
+def time_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
     """Report a scope whose primary would be demoted while etcd elects a new leader."""
     times = compatibility.Times(scope.ttl, scope.loop_wait, scope.retry_timeout)
     seconds = compatibility.election_seconds(view.election_timeout)
@@ -103,4 +105,4 @@ def time_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
             Action.OTHER,
             f"on a server of {scope.name}, {view.advise_patronictl(scope, advised.command)}",
         )
-        yield Finding(SHORT_TIMES, problem, remedy, scope.name, note=scope.is_failsafe)
+        yield StatusFinding(SHORT_TIMES, problem, remedy, scope.name, note=scope.is_failsafe)

@@ -8,7 +8,7 @@ from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
-from etcd_component.status.results import Finding
+from etcd_component.status.results import StatusFinding
 
 DEMOTED = FindingType(
     "quorum-demoted",
@@ -42,12 +42,12 @@ SPLIT = FindingType(
 )
 
 
-def fault_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
+def fault_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
     """Report what a split brain or a lost quorum means for a scope."""
     yield _split_finding(scope, view) if view.is_split else _quorum_finding(scope, view)
 
 
-def _quorum_finding(scope: Scope, view: PostgresView) -> Finding:
+def _quorum_finding(scope: Scope, view: PostgresView) -> StatusFinding:
     """Describe what Patroni does without a quorum, judging by the scope's last known keys.
 
     The finding names no primary, because the etcd member that supplied the keys may have missed a
@@ -77,7 +77,7 @@ def _quorum_finding(scope: Scope, view: PostgresView) -> Finding:
     if kind is not DEMOTED:
         effect += f". {_describe_virtual_ip(view)}"
     check = "`select pg_is_in_recovery()` on each server shows the primary: only that one says f"
-    return Finding(kind, f"{when}, Patroni {effect}. {check}", member=scope.name)
+    return StatusFinding(kind, f"{when}, Patroni {effect}. {check}", member=scope.name)
 
 
 def _describe_virtual_ip(view: PostgresView) -> str:
@@ -87,17 +87,17 @@ def _describe_virtual_ip(view: PostgresView) -> str:
     return "A virtual IP that depends on etcd may be gone all the same"
 
 
-def alarm_findings(view: PostgresView) -> Iterator[Finding]:
+def alarm_findings(view: PostgresView) -> Iterator[StatusFinding]:
     """Report that Patroni cannot write."""
     if view.is_full and view.reading.scopes:
-        yield Finding(
+        yield StatusFinding(
             NO_WRITES,
             "under the alarm NOSPACE a primary keeps its lease, but no failover is possible, and"
             " the keys may be outdated. Restart no Patroni until the alarm is disarmed",
         )
 
 
-def _split_finding(scope: Scope, view: PostgresView) -> Finding:
+def _split_finding(scope: Scope, view: PostgresView) -> StatusFinding:
     """Name the leader that each side of a split brain has for a scope."""
     members: dict[str, list[str]] = {}
     for member in view.etcd.cluster.members:
@@ -111,4 +111,4 @@ def _split_finding(scope: Scope, view: PostgresView) -> Finding:
     problem = "each side of etcd has its own keys, so it may have two primaries"
     check = f"on each server of {scope.name}, run `select pg_is_in_recovery()`: only one may say f"
     problem += f" (its leader: {leaders})" if leaders else ""
-    return Finding(SPLIT, problem, by_hand(Action.REFER, check), scope.name)
+    return StatusFinding(SPLIT, problem, by_hand(Action.REFER, check), scope.name)

@@ -13,7 +13,7 @@ from etcd_component.shared.diagnosis.finding_type import FindingType, Section, T
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
-from etcd_component.status.results import Finding
+from etcd_component.status.results import StatusFinding
 
 SILENT = FindingType(
     "scope-silent",
@@ -62,7 +62,7 @@ CUT_OFF = frozenset({SILENT, NO_MEMBERS, LEADER_SILENT})
 """The findings that mean that Patroni does not reach etcd, so its keys may be outdated."""
 
 
-def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
+def leader_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
     """Report why a scope has no working primary, or more than one, and note a pause."""
     primaries = [
         each.name
@@ -72,7 +72,7 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
     if primaries[1:]:
         choose = f"choose the primary of {scope.name}, and stop PostgreSQL on the other at once"
         problem = f"{join_words(primaries)} each run as the primary"
-        yield Finding(TWO_PRIMARIES, problem, by_hand(Action.DECIDE, choose), scope.name)
+        yield StatusFinding(TWO_PRIMARIES, problem, by_hand(Action.DECIDE, choose), scope.name)
     if outage := _find_outage(scope, view):
         kind, problem = outage
         if kind in CUT_OFF and has_no_client(scope, view):
@@ -80,14 +80,14 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
         else:
             remedy = by_hand(Action.LOOK, _where_to_look(kind, scope, view))
         retire = _advise_on_retirement(scope, view) if kind is NO_MEMBERS else NO_REMEDY
-        yield Finding(kind, problem, remedy, scope.name, alternative=retire)
+        yield StatusFinding(kind, problem, remedy, scope.name, alternative=retire)
     if scope.has_pause:
         # If Patroni resumes while the primary is cut off, a replica promotes itself to a second
         # primary.
         resume = "once `patronictl list` shows every member and the Leader, "
         resume += view.advise_patronictl(scope, "patronictl resume")
         problem = "it is paused, so Patroni neither demotes nor promotes a server"
-        yield Finding(PAUSED, problem, by_hand(Action.DECIDE, resume), scope.name, note=True)
+        yield StatusFinding(PAUSED, problem, by_hand(Action.DECIDE, resume), scope.name, note=True)
 
 
 def is_cut_off(scope: Scope, view: PostgresView) -> bool:

@@ -11,7 +11,7 @@ from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
-from etcd_component.status.results import Finding
+from etcd_component.status.results import StatusFinding
 
 UNREADABLE = FindingType(
     "scopes-unreadable", Section.POSTGRES, "Patroni's current keys could not be read."
@@ -28,7 +28,7 @@ NO_KEYS = FindingType(
 )
 
 
-def reading_findings(view: PostgresView) -> Iterator[Finding]:
+def reading_findings(view: PostgresView) -> Iterator[StatusFinding]:
     """Report keys that could not be read, or were not searched."""
     reading = view.reading
     if view.etcd.has_quorum and (reading.error or reading.is_stale):
@@ -40,19 +40,19 @@ def reading_findings(view: PostgresView) -> Iterator[Finding]:
             Action.LOOK,
             f"run `patronictl list` on a database server; {database_servers.WITH_CONFIGURATION}",
         )
-        yield Finding(UNREADABLE, problem, NO_REMEDY if view.etcd.exit else look)
+        yield StatusFinding(UNREADABLE, problem, NO_REMEDY if view.etcd.exit else look)
     elif reading.error or (reading.is_stale and not reading.scopes):
-        yield Finding(
+        yield StatusFinding(
             UNREADABLE,
             "Patroni's keys cannot be read. Without a quorum, Patroni demotes each primary, unless"
             " its scope is paused, or is in failsafe mode and all its members answer",
         )
     if reading.skipped:
         problem = f"{some_of(reading.skipped)}: too many keys to search for undeclared scopes"
-        yield Finding(NOT_SEARCHED, problem, note=True)
+        yield StatusFinding(NOT_SEARCHED, problem, note=True)
 
 
-def unused_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
+def unused_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
     """Note a declared prefix that has no keys."""
     check = f"if Patroni runs, check its `scope` and `namespace`, and that it is {FIXED_PATRONI}"
     problem = "a client is declared for it, but Patroni has written no keys yet"
@@ -60,4 +60,4 @@ def unused_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
     if orphans := sorted(printable(each) for each in needed if not view.clients(each)):
         problem += f". It has keys below {some_of(orphans)}, for which no client is declared"
         check = f"correct the client's `prefix` if {scope.prefix} is a typo. Otherwise, {check}"
-    yield Finding(NO_KEYS, problem, by_hand(Action.LOOK, check), scope.name, note=True)
+    yield StatusFinding(NO_KEYS, problem, by_hand(Action.LOOK, check), scope.name, note=True)

@@ -19,7 +19,7 @@ from etcd_component.shared.diagnosis.rejections import (
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres import leaders
 from etcd_component.status.findings.postgres.view import PostgresView
-from etcd_component.status.results import Finding
+from etcd_component.status.results import StatusFinding
 
 LOGIN_REJECTED = FindingType(
     "patroni-login",
@@ -47,7 +47,7 @@ WRITE_DENIED = FindingType(
 _TYPES = {LOGIN: LOGIN_REJECTED, HANDSHAKE: HANDSHAKE_FAILED, PERMISSION: WRITE_DENIED}
 
 
-def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
+def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
     """Report each kind of rejection. It is a note if the leader has renewed its lease since."""
     if not view.rejections:
         return
@@ -68,7 +68,7 @@ def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[Finding]:
         elif has_renewed:
             problem += ", but the leader has reached etcd since"
             remedy = Remedy("only if this note stays, {remedy}", remedy=remedy)
-        yield Finding(_TYPES[kind], problem, remedy, scope.name, note=has_renewed)
+        yield StatusFinding(_TYPES[kind], problem, remedy, scope.name, note=has_renewed)
 
 
 def _recent_rejections(rejections: Sequence[Rejection], scope: Scope) -> list[Rejection]:

@@ -20,7 +20,7 @@ from etcd_component.agent.decide.admission import (
 from etcd_component.agent.decide.joining import Observed
 from etcd_component.agent.lifecycle.learner import entries_behind
 from etcd_component.etcd_api.members import Member
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from tests.unit.helpers.codes import Code
 
 HERE = Observed("etcd-3", "etcd", "/data/etcd", "https://c:2380")
@@ -89,7 +89,7 @@ def test_admission_is_refused_with_a_fix(
     observed: Observed, own: Member | None, refusal: Code
 ) -> None:
     decision = decide_admission(observed, own)
-    assert isinstance(decision, Refuse)
+    assert isinstance(decision, RefuseVerdict)
     assert decision == refusal
 
 
@@ -125,7 +125,7 @@ def test_a_counter_that_a_new_host_inherits_disarms_no_alarm(observed, own, is_n
 
 def test_voter_cannot_become_a_learner() -> None:
     decision = decide_role("etcd-3", "voter", wants_learner=True)
-    assert isinstance(decision, Refuse)
+    assert isinstance(decision, RefuseVerdict)
     assert decision.reason == Code("voter-demotion", name="etcd-3").saying(
         "etcd-3 is a voter, and etcd cannot demote a voter to a learner"
     )

@@ -15,7 +15,7 @@ from etcd_component.agent.decide.claiming import (
     port_conflicts,
 )
 from etcd_component.shared.machine.finding import MachineFinding
-from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse, Verdict
+from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, RefuseVerdict, Verdict
 from tests.unit.agent.claims import HERE, MINE, OTHER
 from tests.unit.helpers.codes import Code
 
@@ -81,7 +81,7 @@ def test_change_of_another_instance_is_refused_with_a_fix(
     installed: Held, instance: str, owner: str, fix: list[object]
 ) -> None:
     result = verdict(installed, instance, owner)
-    assert isinstance(result, Refuse)
+    assert isinstance(result, RefuseVerdict)
     wanted = instance or "one of this stack"
     assert result == Code("wrong-instance", described=installed.describe(owner), instance=wanted)
     assert [getattr(step, "action", step) for step in steps(result.reason)] == fix
@@ -132,7 +132,7 @@ def test_removal_of_another_instance_changes_nothing(
 
 def test_manual_removal_of_another_instance_is_refused() -> None:
     result = verdict(HERE, "etcd-9", "", removes=True)
-    assert isinstance(result, Refuse)
+    assert isinstance(result, RefuseVerdict)
     assert result == Code("wrong-instance")
 
 

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from etcd_component.agent.decide.joining import (
-    Decision,
     Join,
+    JoinDecision,
     JoinStep,
     Observed,
     Resume,
@@ -27,7 +27,7 @@ from etcd_component.agent.decide.peer_reports import (
     PeerState,
 )
 from etcd_component.shared.members.peer import Peer
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from tests.unit.helpers.codes import Code
 
 ONE, TWO, THREE = (Peer(f"etcd-{seq}", f"https://10.0.0.{seq}:2380") for seq in (1, 2, 3))
@@ -120,7 +120,7 @@ def after_waiting(observed: Observed, reports: PeerReports = IDLE, **changes: An
         ),
     ],
 )
-def test_join_decision(observed: Observed, decision: Decision) -> None:
+def test_join_decision(observed: Observed, decision: JoinDecision) -> None:
     assert decide(observed) == decision
 
 
@@ -244,7 +244,7 @@ def test_join_decision(observed: Observed, decision: Decision) -> None:
 )
 def test_join_refusal_explains_the_reason(observed: Observed, expected: Code) -> None:
     decision = decide(observed)
-    assert isinstance(decision, Refuse)
+    assert isinstance(decision, RefuseVerdict)
     assert decision == expected
 
 

@@ -19,7 +19,7 @@ from etcd_component.shared.members.leaving import (
     how_to_leave,
 )
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.shared.operations.verdict import Proceed, Refuse
+from etcd_component.shared.operations.verdict import Proceed, RefuseVerdict
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.leaving import THREE, Others, leave_without
@@ -54,14 +54,14 @@ def test_leaving_member_asks_known_voters() -> None:
 
 def test_only_voter_cannot_leave_while_learners_remain() -> None:
     result = how_to_leave(replace(ALONE, learners_only=True, peers=("x",)))
-    assert isinstance(result, Refuse)
+    assert isinstance(result, RefuseVerdict)
     assert result == Code("leave-of-only-voter").saying("it is the only voter")
 
 
 def test_member_cannot_leave_when_no_other_member_answers() -> None:
     line = "  - etcd-2 at https://m2:2380: not-running"
     result = how_to_leave(replace(ALONE, peers=(line,)))
-    assert isinstance(result, Refuse)
+    assert isinstance(result, RefuseVerdict)
     assert result == Code("leave-without-peers", lines=line).saying("no other member answers", line)
 
 
@@ -81,7 +81,7 @@ def test_member_cannot_leave_when_no_other_member_answers() -> None:
 )
 def test_only_member_cannot_leave(changes: dict[str, bool], reason: Code) -> None:
     result = how_to_leave(replace(ALONE, **changes))  # type: ignore[arg-type]
-    assert isinstance(result, Refuse)
+    assert isinstance(result, RefuseVerdict)
     assert result == reason
 
 
@@ -124,12 +124,12 @@ def test_voter_may_leave_only_if_remaining_voters_keep_quorum(
     result = decide_leave(
         ObservedMember.from_entry(member(1)), other_members(healthy, unhealthy, learners)
     )
-    assert isinstance(result, Proceed if allowed else Refuse)
+    assert isinstance(result, Proceed if allowed else RefuseVerdict)
 
 
 def test_only_voter_must_promote_a_learner_before_it_leaves() -> None:
     result = decide_leave(ObservedMember.from_entry(member(1)), other_members(0, 0, learners=2))
-    assert isinstance(result, Refuse)
+    assert isinstance(result, RefuseVerdict)
     assert result == Code("leave-before-promotion").worded(
         "it is the only voter; promote a learner first"
     )
@@ -145,7 +145,7 @@ def test_learner_may_always_leave() -> None:
 def test_leave_refusal_names_unhealthy_voters() -> None:
     others = with_health({member(2): True, member(3): False, member(4, started=False): False})
     result = decide_leave(ObservedMember.from_entry(member(1)), others)
-    assert isinstance(result, Refuse)
+    assert isinstance(result, RefuseVerdict)
     assert result == Code("leave-breaks-quorum").worded(
         "2 of the 3 remaining voters must be healthy, but only 1 are (unhealthy: etcd-3 4 (never"
         " started)); start them first"
@@ -177,7 +177,7 @@ def test_lost_voter_is_removed_only_if_other_voters_have_quorum(
     result = decide_remove_lost(
         ObservedMember.from_entry(member(1)), other_members(healthy, unhealthy, learners)
     )
-    assert isinstance(result, Proceed if allowed else Refuse)
+    assert isinstance(result, Proceed if allowed else RefuseVerdict)
 
 
 @pytest.mark.parametrize(
@@ -189,12 +189,12 @@ def test_lost_learner_does_not_count_for_quorum(
     result = decide_remove_lost(
         ObservedMember.from_entry(member(1, learner=True)), other_members(healthy, unhealthy)
     )
-    assert isinstance(result, Proceed if allowed else Refuse)
+    assert isinstance(result, Proceed if allowed else RefuseVerdict)
 
 
 def test_removal_refusal_states_missing_voters() -> None:
     result = decide_remove_lost(ObservedMember.from_entry(member(1)), other_members(1, 2))
-    assert isinstance(result, Refuse)
+    assert isinstance(result, RefuseVerdict)
     assert result == Code("removal-without-quorum").worded(
         "3 of 4 voters must be healthy, but only 1 are"
     )
@@ -211,15 +211,15 @@ FOUNDERS = ",".join(f"etcd-{founder.id}={founder.peer_url}" for founder in THREE
     ("state", "lists", "decision"),
     [
         # The other founders never started, and will need its vote when they do.
-        ("new", {1: WAITING}, Refuse),
-        ("new", {}, Refuse),
+        ("new", {1: WAITING}, RefuseVerdict),
+        ("new", {}, RefuseVerdict),
         # The founders formed the cluster.
         ("new", {1: THREE}, WayOfLeaving),
         ("new", {2: THREE}, WayOfLeaving),
         ("new", {1: WAITING, 3: THREE}, WayOfLeaving),
         # It was joining a formed cluster.
         ("existing", {2: THREE}, WayOfLeaving),
-        ("existing", {}, Refuse),
+        ("existing", {}, RefuseVerdict),
     ],
 )
 def test_joining_member_leaves_only_if_cluster_is_formed(

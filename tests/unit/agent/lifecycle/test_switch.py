@@ -20,7 +20,7 @@ from etcd_component.shared.adoption.adoption_record import (
     SWITCHING,
     NodeAdoption,
 )
-from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
+from etcd_component.shared.diagnosis.symptom import CauseScope, SymptomRefusal
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.adopting import join, switched
 from tests.unit.agent.fake_cluster import UNIT, VERSION, listed
@@ -167,7 +167,7 @@ def test_a_member_that_does_not_serve_is_not_switched(claimed):
 def test_the_network_is_probed_for_a_member_that_runs_without_a_quorum(claimed, is_starting):
     claimed.is_starting = is_starting
     claimed.answer("/readyz", AnswerTimeout("no answer"), at=1)
-    with pytest.raises(Symptom, match=f"{FORMER} does not serve: no quorum") as raised:
+    with pytest.raises(SymptomRefusal, match=f"{FORMER} does not serve: no quorum") as raised:
         claimed.run("join")
     assert raised.value.scope is CauseScope.NETWORK
     assert claimed.changes == []

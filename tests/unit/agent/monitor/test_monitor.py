@@ -15,7 +15,7 @@ from etcd_component.agent.decide.monitor_claim import (
 )
 from etcd_component.agent.monitor import client, content, serve, targets
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse
+from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, RefuseVerdict
 from tests.unit.helpers.codes import Code, refuses
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ def decide_claim(
     removes: bool = False,
     remove_data: bool = False,
     confirmed: bool = False,
-) -> Proceed | LeaveAlone | Refuse:
+) -> Proceed | LeaveAlone | RefuseVerdict:
     return decide(
         holding, owner=owner, removes=removes, remove_data=remove_data, confirmed=confirmed
     )
@@ -44,12 +44,12 @@ def decide_claim(
     ("holding", "owner", "changes", "removes"),
     [
         (OURS, "ours", Proceed, Proceed),
-        (THEIRS, "ours", Refuse, LeaveAlone),
-        (UNCLAIMED, "ours", Refuse, LeaveAlone),
+        (THEIRS, "ours", RefuseVerdict, LeaveAlone),
+        (UNCLAIMED, "ours", RefuseVerdict, LeaveAlone),
         # An interrupted removal may have left the program itself.
-        (NOT_INSTALLED, "ours", Refuse, Proceed),
-        (OURS, "", Proceed, Refuse),
-        (UNCLAIMED, "", Proceed, Refuse),
+        (NOT_INSTALLED, "ours", RefuseVerdict, Proceed),
+        (OURS, "", Proceed, RefuseVerdict),
+        (UNCLAIMED, "", Proceed, RefuseVerdict),
         (NOT_INSTALLED, "", Proceed, Proceed),
     ],
 )
@@ -66,7 +66,7 @@ def test_refusal_names_claim_of_foreign_monitor() -> None:
             decide_claim(holding, "ours"),
             decide_claim(holding, "ours", removes=True),
         )
-        assert isinstance(refused, Refuse)
+        assert isinstance(refused, RefuseVerdict)
         assert refused == Code("monitor-not-owned").saying(f"this machine holds {claim}")
         assert isinstance(skipped, LeaveAlone)
         assert skipped == Code("monitor-not-here").saying(
@@ -77,11 +77,11 @@ def test_refusal_names_claim_of_foreign_monitor() -> None:
 def test_manual_uninstall_requires_confirmation() -> None:
     assert decide_claim(OURS, "", removes=True, confirmed=True) == Proceed()
     refused = decide_claim(OURS, "", removes=True)
-    assert isinstance(refused, Refuse)
+    assert isinstance(refused, RefuseVerdict)
     assert "stack ours, with its data in /srv/data. Nothing" in refused.reason
     assert refused.reason.endswith("To confirm: etcd-monitor uninstall --yes")
     refused_with_data = decide_claim(UNCLAIMED, "", removes=True, remove_data=True)
-    assert isinstance(refused_with_data, Refuse)
+    assert isinstance(refused_with_data, RefuseVerdict)
     assert "stack unknown" in refused_with_data.reason
     assert "no directory, which would be DELETED" in refused_with_data.reason
     assert refused_with_data.reason.endswith("uninstall --remove-data --yes")

@@ -16,7 +16,7 @@ from etcd_component.agent.preflight import (
 )
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import host
-from etcd_component.shared.machine.finding import MachineFinding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
 from etcd_component.shared.machine.paths import Paths
 
 
@@ -33,9 +33,9 @@ def results(check, *, has_joined=False, **options):
         ({}, [MachineFinding]),
         ({"dnf": "echo age-0:1.2.1-1.el9.x86_64"}, []),
         ({"dnf": "echo Unable to read consumer identity"}, [MachineFinding]),
-        ({"dnf": "exit 1"}, [Remark]),
+        ({"dnf": "exit 1"}, [MachineWarning]),
         ({"zypper": "exit 104"}, [MachineFinding]),
-        ({"zypper": "exit 7"}, [Remark]),
+        ({"zypper": "exit 7"}, [MachineWarning]),
         ({"dnf": "exit 1", "zypper": "exit 0"}, []),
         ({"apt-get": "exit 1", "apt-cache": "echo Candidate: 1.1.1-1"}, []),
     ],
@@ -55,7 +55,7 @@ def test_age_must_be_installed_or_in_a_repository(tmp_path, monkeypatch, program
     ("label", "enforce", "has_joined", "expected"),
     [
         ("user_home_t", "1", False, [MachineFinding]),
-        ("admin_home_t", "1", True, [Remark]),
+        ("admin_home_t", "1", True, [MachineWarning]),
         ("user_tmp_t", "1", False, [MachineFinding]),
         ("user_home_t", "0", False, []),
         ("bin_t", "1", False, []),

@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component.agent.preflight import fapolicyd
 from etcd_component.agent.system import systemd
-from etcd_component.shared.machine.finding import MachineFinding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
 from tests.unit.agent.claims import PACKAGED_ONLY
 
 
@@ -46,11 +46,14 @@ def test_the_default_rules_are_refused_and_the_advised_ones_cure_that(check):
         ({"rules": "allow perm=any all : all\n" + PACKAGED_ONLY}, []),
         ({"rules": "allow perm=execute all : trust=1\n"}, []),
         ({"rules": "allow perm=any all : dir=/opt/,/usr/local/\n" + PACKAGED_ONLY}, []),
-        ({"rules": "allow perm=execute uid=etcd : dir=/opt/etcd/\n" + PACKAGED_ONLY}, [Remark]),
+        (
+            {"rules": "allow perm=execute uid=etcd : dir=/opt/etcd/\n" + PACKAGED_ONLY},
+            [MachineWarning],
+        ),
         ({"rules": "allow perm=any all : dir=/opt/other/\n" + PACKAGED_ONLY}, [MachineFinding]),
-        ({"trust": "/opt/etcd/versions/3.6.16/bin/etcd 1 00\n"}, [Remark]),
-        ({"method": "package"}, [Remark]),
-        ({"has_joined": True}, [Remark]),
+        ({"trust": "/opt/etcd/versions/3.6.16/bin/etcd 1 00\n"}, [MachineWarning]),
+        ({"method": "package"}, [MachineWarning]),
+        ({"has_joined": True}, [MachineWarning]),
         ({"has_joined": True, "is_adopted": True}, [MachineFinding]),
     ],
 )
@@ -59,7 +62,8 @@ def test_only_a_member_that_could_not_start_is_refused(check, situation, kinds):
 
 
 @pytest.mark.parametrize(
-    ("program", "kind"), [("/usr/local/bin/etcd", MachineFinding), ("/usr/bin/etcd", Remark)]
+    ("program", "kind"),
+    [("/usr/local/bin/etcd", MachineFinding), ("/usr/bin/etcd", MachineWarning)],
 )
 def test_a_preinstalled_etcd_is_refused_unless_it_is_packaged(check, monkeypatch, program, kind):
     monkeypatch.setattr(fapolicyd.software, "system_program", lambda _: program)

@@ -32,7 +32,7 @@ from etcd_component.agent.system import host, privileges, tcp
 from etcd_component.agent.system.host import Mount
 from etcd_component.model.settings import Settings
 from etcd_component.shared.machine import paths
-from etcd_component.shared.machine.finding import MachineFinding, Remark
+from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
 from tests.unit.agent.claims import CLAIM, OPTIONS, subject
 from tests.unit.helpers.codes import Code
 
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
 
-def problems(findings: Iterable[MachineFinding | Remark]) -> list[str]:
+def problems(findings: Iterable[MachineFinding | MachineWarning]) -> list[str]:
     return [
         finding.problem if isinstance(finding, MachineFinding) else f"({finding.text})"
         for finding in findings
@@ -393,7 +393,9 @@ def test_data_directory_in_memory_is_refused_before_join(
     monkeypatch.setattr(host, "file_system_type", lambda _: file_system)
     result = list(disk.persistence(subject()))
     assert len(result) == (file_system in {"tmpfs", "ramfs"})
-    assert all(isinstance(finding, Remark if has_joined else MachineFinding) for finding in result)
+    assert all(
+        isinstance(finding, MachineWarning if has_joined else MachineFinding) for finding in result
+    )
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from etcd_component.agent.probes import link, network, packets, survey
 from etcd_component.agent.system import tcp
 from etcd_component.etcd_api.errors import ConnectionRefused
 from etcd_component.shared.diagnosis import links
-from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.diagnosis.symptom import SymptomRefusal
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.peer import Peer
 from tests.unit.agent.adopting import HAND_BACK, adopted
@@ -128,7 +128,7 @@ def test_failed_login_of_a_member_that_is_cut_off_names_the_cut(etcd, monkeypatc
     monkeypatch.setattr(client.EtcdClient, "metrics", lambda *_: "")
     monkeypatch.setattr(survey, "PROBES", {"network": network.observe})
     etcd.fail("auth/authenticate")
-    with pytest.raises(Symptom, match="login as root failed") as raised:
+    with pytest.raises(SymptomRefusal, match="login as root failed") as raised:
         etcd.run("place-leader")
     message = survey.explain(etcd.instance.paths, "", raised.value.problem)
     assert "etcd-1 is cut off from its peers" in message

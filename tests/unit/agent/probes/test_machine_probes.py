@@ -23,7 +23,7 @@ from etcd_component.shared.diagnosis.machine_readings import (
     TrialWrite,
 )
 from etcd_component.shared.diagnosis.readings import Readings
-from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.diagnosis.symptom import SymptomRefusal
 from etcd_component.shared.io import files, write_errors
 from etcd_component.shared.io.output import Refusal, refuse
 from tests.unit.agent.command_lines import ROLLOUT, events, start
@@ -79,7 +79,9 @@ def test_a_detached_function_returns_raises_or_is_missed():
         detached.call(lambda: os._exit(1))
 
 
-@pytest.mark.parametrize("error", [Symptom("no login", "Guess"), ApiError("x"), frame.TimeLimit()])
+@pytest.mark.parametrize(
+    "error", [SymptomRefusal("no login", "Guess"), ApiError("x"), frame.TimeLimit()]
+)
 def test_a_failed_step_names_the_cause_first(target, start, monkeypatch, error):
     monkeypatch.setattr(frame.Subcommand, "load", lambda _: Mock(side_effect=error))
     monkeypatch.setattr(systemd, "journal", lambda *_: "")

@@ -13,7 +13,7 @@ from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import AnswerTimeout, PermissionDenied
 from etcd_component.shared.diagnosis.links import Network
 from etcd_component.shared.diagnosis.machine_readings import EtcdExit, Flushes
-from etcd_component.shared.diagnosis.symptom import CauseScope, Symptom
+from etcd_component.shared.diagnosis.symptom import CauseScope, SymptomRefusal
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.command_lines import ROLLOUT, events, start
 from tests.unit.helpers.etcd.observed import REJECTED_LINKS
@@ -28,7 +28,7 @@ __all__ = ["events", "start"]
         (PermissionDenied("x"), ". Perhaps as a result"),
         (frame.TimeLimit(), ". Perhaps as a result"),
         (OSError(errno.EROFS, "x", "/etc/x"), "Mount that file system read-write"),
-        (Symptom("etcd-3 is away", "Start it", scope=CauseScope.NETWORK), "away. Start it"),
+        (SymptomRefusal("etcd-3 is away", "Start it", scope=CauseScope.NETWORK), "away. Start it"),
     ],
 )
 def test_a_slow_disk_does_not_explain_every_failure(machine, start, monkeypatch, error, words):
@@ -41,7 +41,7 @@ def test_a_slow_disk_does_not_explain_every_failure(machine, start, monkeypatch,
 
 def test_only_the_network_explains_a_voter_that_does_not_answer(etcd):
     etcd.down = {2}
-    with pytest.raises(Symptom, match="could lose its quorum") as raised:
+    with pytest.raises(SymptomRefusal, match="could lose its quorum") as raised:
         etcd.run("rollout")
     survey.PROBES.update(flushes=lambda _: Flushes(2, 3), network=lambda _: Network(REJECTED_LINKS))
     message = survey.explain(etcd.paths, "", raised.value.problem, raised.value.scope)

@@ -10,7 +10,7 @@ from etcd_component.agent.probes import survey
 from etcd_component.agent.report import serve_metrics
 from etcd_component.agent.runtime import frame, last_refusal
 from etcd_component.agent.system import waits
-from etcd_component.shared.diagnosis.symptom import Symptom
+from etcd_component.shared.diagnosis.symptom import SymptomRefusal
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.command_lines import ROLLOUT, events, start
 
@@ -116,7 +116,7 @@ def test_another_stack_neither_records_nor_drops_a_refusal(step):
 
 
 def test_only_a_refused_step_of_a_claimed_machine_is_recorded(step, machine):
-    assert step(ROLLOUT, Symptom("etcd-2 is down")) == ""
+    assert step(ROLLOUT, SymptomRefusal("etcd-2 is down")) == ""
     assert step("etcd-node preflight", Refusal("no")) == ""
     assert step("etcd-node exporter --owner ours --remove", Refusal("no")) == ""
     assert step("etcd-node space --owner ours", Refusal("no")) == ""
@@ -127,7 +127,7 @@ def test_only_a_refused_step_of_a_claimed_machine_is_recorded(step, machine):
 @pytest.fixture
 def symptom(start, monkeypatch):
     """Every command fails with this symptom, whose cause the probes would see."""
-    error = Symptom("no login", "Guess")
+    error = SymptomRefusal("no login", "Guess")
     monkeypatch.setattr(frame.Subcommand, "load", lambda _: Mock(side_effect=error))
     monkeypatch.setattr(survey, "explain_run", lambda *_: "a slow disk")
     return error

@@ -55,14 +55,14 @@ def parsed(body, returns="None", find=rule.find):
         ("if x.is_ours: x.unlink()", "None", ["condition if x.is_ours"]),
         ("if x: say('stays')\nelse: systemctl('stop')", "None", ["condition if x"]),
         (
-            "if x: return Refuse('no')\nreturn Proceed()",
+            "if x: return RefuseVerdict('no')\nreturn Proceed()",
             "Verdict",
-            ["objection return Refuse if x"],
+            ["objection return RefuseVerdict if x"],
         ),
         ("if x: x = ask()\nreturn may(x)", "Verdict", ["evidence if x", "objection may(x)"]),
         ("return x.a or x.b", "MachineFinding | None", ["objection x.a", "objection x.b"]),
         (
-            "yield Remark()\nif x: yield MachineFinding()",
+            "yield MachineWarning()\nif x: yield MachineFinding()",
             "Iterator[MachineFinding]",
             ["objection yield MachineFinding if x"],
         ),

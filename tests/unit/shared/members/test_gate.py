@@ -19,7 +19,7 @@ from etcd_component.shared.members.gate import (
 )
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from tests.unit.helpers.codes import Code
 from tests.unit.shared.members.views import STATUS, cluster_view, member, observed, with_voters_away
 
@@ -42,7 +42,7 @@ BROKEN = observed(member(1), None, error="broken")
 
 def wait_reason(view: View) -> str:
     decision = decide(view)
-    assert isinstance(decision, Refuse), decision
+    assert isinstance(decision, RefuseVerdict), decision
     return decision.reason
 
 
@@ -258,12 +258,12 @@ def test_a_recovery_needs_a_quorum_of_the_others_and_a_restart_all_of_them(
         assert isinstance(verdict, Pass) is goes_on
         if isinstance(verdict, Pass):
             assert (verdict.successor, len(verdict.absent_voters)) == (member(2 + away), away)
-    assert isinstance(decide(replace(same, alarms=())), Refuse) is bool(away)
+    assert isinstance(decide(replace(same, alarms=())), RefuseVerdict) is bool(away)
 
 
 def test_a_learner_does_not_count_for_the_quorum_of_a_recovery() -> None:
     view = with_voters_away(5, 1, own=member(1, is_learner=True))
-    assert isinstance(decide(view, Operation.DEFRAG), Refuse)
+    assert isinstance(decide(view, Operation.DEFRAG), RefuseVerdict)
 
 
 def test_a_quota_that_is_lowered_below_the_database_closes_the_gate() -> None:

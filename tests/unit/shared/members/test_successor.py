@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.shared.members.gate import LAG, choose_healthy, decide
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from etcd_component.shared.space import defrag
 from tests.unit.helpers.etcd.observed import answering
 from tests.unit.shared.members.views import STATUS, cluster_view, member, observed
@@ -43,7 +43,7 @@ def test_an_unfit_member_of_the_zone_is_passed_over(fault):
     assert candidates("etcd-4") == [2, 3, 5, 6]
     assert choose_healthy([UNFIT[fault], OTHERS[2]], observed(member(1))).id == 5
     refusal = choose_healthy([UNFIT[fault]], observed(member(1)))
-    assert isinstance(refusal, Refuse)
+    assert isinstance(refusal, RefuseVerdict)
     assert refusal.code == CODES[fault]
 
 

@@ -9,7 +9,7 @@ from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
 from etcd_component.shared.members import gate
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from etcd_component.shared.space import defrag
 from etcd_component.shared.space.defrag import Attempt, DefragSituation, Rule, Update
 from tests.unit.helpers.codes import Code
@@ -172,14 +172,14 @@ def test_what_a_member_waits_for(other, busy, absent):
 
 @pytest.mark.parametrize(
     ("kinds", "verdict"),
-    [((), gate.Pass), (("NOSPACE",), gate.Pass), (("NOSPACE", "CORRUPT"), Refuse)],
+    [((), gate.Pass), (("NOSPACE",), gate.Pass), (("NOSPACE", "CORRUPT"), RefuseVerdict)],
 )
 def test_the_gate_lets_nospace_pass_and_no_other_alarm(kinds, verdict):
     own, alarms = Member(1, "etcd-1", ("peer",), ("client",)), tuple(Alarm(1, k) for k in kinds)
     seen = ObservedMember.from_entry(own).with_status(MemberStatus(1, 1, 1))
     view = gate.View("etcd-1", seen, seen, (), alarms)
     assert isinstance(gate.decide(view, Operation.DEFRAG), verdict)
-    assert isinstance(gate.decide(replace(view, alarms=None), Operation.DEFRAG), Refuse)
+    assert isinstance(gate.decide(replace(view, alarms=None), Operation.DEFRAG), RefuseVerdict)
 
 
 def test_a_sweep_takes_followers_then_learners_and_the_present_leader_last():

@@ -11,7 +11,7 @@ from dev.reference.findings_page import declared_types
 from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
 from etcd_component.status.findings.finders import FINDERS, FinderStage
 from etcd_component.status.findings.operations.unfinished import UNFINISHED
-from etcd_component.status.results import Finding, RemedyKind
+from etcd_component.status.results import RemedyKind, StatusFinding
 from tests.unit.helpers.source_code import PACKAGE, called, imports, sources, walk
 
 
@@ -21,7 +21,7 @@ def trees(*folders):
 
 @functools.cache
 def users_of_findings():
-    results = Finding.__module__
+    results = StatusFinding.__module__
     return {
         path: tree
         for path, tree in sources().items()
@@ -76,7 +76,10 @@ def test_no_finding_is_made_outside_the_folder_of_findings():
     makers = {
         path
         for path, tree in users_of_findings().items()
-        if any(called(node) in {"Finding", "repairable", "rejoinable"} for node in walk(tree))
+        if any(
+            called(node) in {"StatusFinding", "repair_finding", "rejoin_finding"}
+            for node in walk(tree)
+        )
     }
     assert makers
     assert makers <= {*trees("status/findings/")}

@@ -13,7 +13,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.cli.commands import status as command
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.diagnosis import causes
-from etcd_component.shared.diagnosis.cause import Cause
+from etcd_component.shared.diagnosis.cause import DiagnosedCause
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.members.next_start import DATA, StartObstacle
 from etcd_component.shared.operations.operations import Operation, Trouble
@@ -127,7 +127,9 @@ def report_of(well, monkeypatch):
             if fault.trouble:
                 remedy = by_hand(fault.cures[0], f"mend {instance}", instance)
                 type_ = FindingType(name, Section.OTHER, "")
-                found.append(Cause(type_, name, remedy, instance, (instance,), fault.trouble))
+                found.append(
+                    DiagnosedCause(type_, name, remedy, instance, (instance,), fault.trouble)
+                )
         if len(away(faults)) > 1:
             seen = replace(with_status(seen, 1, **NO_LEADER), status=ClusterStatus(error="none"))
         monkeypatch.setattr(causes, "RULES", (lambda _: found,))
@@ -321,7 +323,7 @@ def test_every_problem_in_the_source_has_a_remedy():
         for path in (PACKAGE / "status").rglob("*.py")
         if "status.results import" in path.read_text()
         for call in walk(parsed(path.read_text()))
-        if isinstance(call, ast.Call) and getattr(call.func, "id", "") == "Finding"
+        if isinstance(call, ast.Call) and getattr(call.func, "id", "") == "StatusFinding"
         if len(call.args) < 3
         and {"note", "remedy", "alternative"}.isdisjoint(each.arg for each in call.keywords)
     ]
