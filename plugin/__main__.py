@@ -6,7 +6,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent))
 
-from etcd_component.model import workstation  # noqa: E402 - it is not installed
+from etcd_component.toolchain import workstation  # noqa: E402 - it is not installed
 
 if refusal := workstation.refusal():
     sys.exit(refusal)

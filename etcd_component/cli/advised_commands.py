@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from etcd_component.advice import node_output
 from etcd_component.cli.command_table import PROGRAM
-from etcd_component.model.typed_arguments import TypedArguments
+from etcd_component.command_lines.typed_arguments import TypedArguments
 
 
 class _Running:

@@ -10,7 +10,7 @@ from typing import Any, Final, NoReturn
 from etcd_component.cli import installation, project, suggestions, terminal
 from etcd_component.cli.command_table import COMMANDS, GROUPS, PASS_ON, PASSWORD_FLAGS, PROGRAM
 from etcd_component.cli.examples import EXAMPLES
-from etcd_component.model.stack_name import StackName
+from etcd_component.command_lines.stack_name import StackName
 
 UNREADABLE: Final = 3
 """The exit status for a usage error or an unreadable stack. `status` uses 2 for a lost quorum."""

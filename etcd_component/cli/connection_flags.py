@@ -14,12 +14,12 @@ from etcd_component.inventory.values import rbac
 from etcd_component.model import Node
 from etcd_component.model.errors import Diagnostics, ReportedError
 from etcd_component.model.login import Transport
-from etcd_component.model.text import decode
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import LoginError
 from etcd_component.ssh.errors import USE_OPENSSH
 from etcd_component.ssh.sudo import sudo_password
 from etcd_component.ssh.workstation import paths
+from etcd_component.text.input_text import decode
 
 
 def machines(

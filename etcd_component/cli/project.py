@@ -8,9 +8,9 @@ from typing import Any
 
 import yaml
 
+from etcd_component.command_lines.stack_name import StackName
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.stack_name import StackName
 from etcd_component.ssh.workstation import paths
 from etcd_component.state import backend
 

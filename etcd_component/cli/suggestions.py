@@ -4,7 +4,7 @@ import difflib
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from etcd_component.model.suggestions import closest
+from etcd_component.text.suggestions import closest
 
 TASKS: Final = {
     "restore": ("restore a backup", "restore rollback"),

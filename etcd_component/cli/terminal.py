@@ -13,8 +13,8 @@ from collections.abc import Iterator
 from typing import Final, TextIO
 
 from etcd_component.cli import advised_commands
-from etcd_component.model.line_breaks import wrap
 from etcd_component.shared.io.printable import printable, printable_message
+from etcd_component.text.line_breaks import wrap
 
 _CODE_INDENT: Final = " " * 4
 """As in Markdown, a line with this indent is meant to be copied, so it is never wrapped."""

@@ -6,9 +6,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 from etcd_component.etcd_api.call_log import LoggedCall, logged
 from etcd_component.model.login import Login
-from etcd_component.model.pulumi_command_line import PulumiCommandLine
 
 _LOG = logging.getLogger(__name__)
 _Argv = Sequence[str | Path]

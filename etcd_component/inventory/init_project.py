@@ -3,8 +3,8 @@
 import shlex
 from pathlib import Path
 
+from etcd_component.command_lines.stack_name import StackName
 from etcd_component.debug_log.errors import log_ignored
-from etcd_component.model.stack_name import StackName
 
 
 def is_written(folder: Path) -> bool:

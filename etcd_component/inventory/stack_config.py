@@ -28,12 +28,12 @@ from etcd_component.model import AgeKey, Instance, releases
 from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue, redact_key
 from etcd_component.model.login import Transport
 from etcd_component.model.monitor import RUNBOOK_URL
-from etcd_component.model.suggestions import hint
-from etcd_component.model.text import ascii_lines
 from etcd_component.ssh.credentials.keys import SET_KEY_FROM_FILE
 from etcd_component.ssh.settings import openssh_logins
 from etcd_component.ssh.workstation import paths
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
+from etcd_component.text.input_text import ascii_lines
+from etcd_component.text.suggestions import hint
 
 NAMESPACE: Final = "etcd"
 """The project's name, and the namespace of its configuration keys."""

@@ -14,6 +14,7 @@ from typing import Any, Final
 import yaml
 
 from etcd_component.advice.text import Text
+from etcd_component.command_lines.stack_name import StackName
 from etcd_component.debug_log.errors import expecting, log_ignored
 from etcd_component.inventory.reading import yaml_nodes
 from etcd_component.inventory.schema.parameters import PARAMETERS
@@ -25,8 +26,7 @@ from etcd_component.inventory.stack_config import (
     GetSetting,
 )
 from etcd_component.inventory.values import Foreign
-from etcd_component.model.stack_name import StackName
-from etcd_component.model.text import decode
+from etcd_component.text.input_text import decode
 
 _TEXTS: Final = SECRET_SETTINGS | {"sshUser"}
 """Settings in which even `+5` and `True` are text. Pulumi passes them as `5` and `true`."""

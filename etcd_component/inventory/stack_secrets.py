@@ -17,8 +17,8 @@ from etcd_component.inventory.schema.declarations import Declaration
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Located
 from etcd_component.model.errors import Diagnostics, InvalidValue, redact_key
-from etcd_component.model.suggestions import hint
-from etcd_component.model.words import join_words
+from etcd_component.text.suggestions import hint
+from etcd_component.text.words import join_words
 
 _Path = tuple[str, ...]
 _Shape = Mapping[str, "_Shape | Declaration"]

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from etcd_component.model.pulumi_command_line import PulumiCommandLine
+from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 from etcd_component.ssh.workstation.processes import children, nearest_pulumi, parents
 
 

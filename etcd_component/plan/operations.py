@@ -5,12 +5,12 @@ from collections.abc import Iterator
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.model.words import join_words
 from etcd_component.plan.members import moves
 from etcd_component.plan.pki import ca_rotation
 from etcd_component.plan.types import ClusterPlan, MemberAction, OperationRequest, names_of
 from etcd_component.shared.members import version
 from etcd_component.shared.operations.operations import DETAILS, Operation, minor_change
+from etcd_component.text.words import join_words
 
 
 def list_requested(plan: ClusterPlan) -> list[OperationRequest]:

@@ -8,10 +8,10 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import UNDO, Action, Manual
 from etcd_component.advice.text import Text, join
-from etcd_component.model.words import join_words
 from etcd_component.plan.types import ClusterPlan, OperationRequest
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import RECOVERIES, Operation
+from etcd_component.text.words import join_words
 
 _EDITS = {
     Operation.GROW: "that adds {names}",

@@ -6,11 +6,11 @@ The state is behind after an older one was imported, or after an update was kill
 from collections.abc import Iterator
 from dataclasses import replace
 
-from etcd_component.model.words import sentence
 from etcd_component.plan.members.up_to_date import is_up_to_date
 from etcd_component.plan.types import ClusterPlan, names_of
 from etcd_component.status.findings.members.unrecorded import OTHER_MEMBER
 from etcd_component.status.results import Report
+from etcd_component.text.words import sentence
 
 
 def remark(plan: ClusterPlan, report: Report) -> str:

@@ -11,7 +11,6 @@ from itertools import takewhile
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm
-from etcd_component.model.words import join_words
 from etcd_component.plan.types import ClusterPlan, names_of
 from etcd_component.preview import split_brain
 from etcd_component.shared.diagnosis import reconnect
@@ -24,6 +23,7 @@ from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.operations.verdict import RefuseVerdict
 from etcd_component.shared.space import defrag, quota
 from etcd_component.status.results import Report, Row
+from etcd_component.text.words import join_words
 
 
 def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:

@@ -8,7 +8,6 @@ from types import MappingProxyType
 
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster
-from etcd_component.model.words import inflect, join_words, sentence
 from etcd_component.plan.members.removals import find_undeclared, group_by_cluster, successor
 from etcd_component.plan.observations import Occupants
 from etcd_component.plan.restore import fence_warnings
@@ -17,6 +16,7 @@ from etcd_component.preview import retain_option
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.stack import StackRecord
+from etcd_component.text.words import inflect, join_words, sentence
 
 
 def describe_leaving(

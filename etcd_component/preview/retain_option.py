@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
-from etcd_component.model.words import inflect, sentence
 from etcd_component.plan.engine.retain_option import STATE_ONLY, advise_real_removal
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.instance import InstanceRecord
+from etcd_component.text.words import inflect, sentence
 
 
 def describe_members(plan: ClusterPlan, kept: Sequence[InstanceRecord]) -> str:

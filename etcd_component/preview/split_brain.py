@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.text import Text
-from etcd_component.model.words import join_words
 from etcd_component.plan.types import ClusterPlan, names_of
 from etcd_component.shared.members import sides
 from etcd_component.shared.members.sides import Side
+from etcd_component.text.words import join_words
 
 
 def losses(found: Sequence[Side], plan: ClusterPlan) -> Iterator[str]:

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from etcd_component.advice.text import Text
 from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.model import Cluster
-from etcd_component.model.words import join_words
 from etcd_component.model.zones import Zones
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.text.words import join_words
 
 
 def changes(plan: ClusterPlan) -> Iterator[str]:

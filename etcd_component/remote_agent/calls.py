@@ -17,7 +17,6 @@ from etcd_component.debug_log import children
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Instance, Login
 from etcd_component.model.decoding import from_json
-from etcd_component.model.words import join_words
 from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.call_table import CALLS, GUEST, UPLOADS, Call
 from etcd_component.shared.io.output import AskAnother
@@ -33,6 +32,7 @@ from etcd_component.ssh.exchange import ProgramOffer
 from etcd_component.ssh.settings import route
 from etcd_component.ssh.sudo import sudoers
 from etcd_component.ssh.workstation import local_failures
+from etcd_component.text.words import join_words
 
 _T = TypeVar("_T")
 _Ended = tuple[int, str, str]

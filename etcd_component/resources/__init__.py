@@ -4,7 +4,7 @@ Programs of earlier releases import the module `sdk`, and their plugins import `
 two modules cannot move.
 """
 
-from etcd_component.model import workstation
+from etcd_component.toolchain import workstation
 
 # Every program imports this package first, so refuse here, before the imports that fail on Windows.
 if _refusal := workstation.refusal():

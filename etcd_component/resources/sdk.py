@@ -17,12 +17,12 @@ from pulumi.runtime import mocks, rpc, settings
 from pulumi.runtime.proto import engine_pb2, resource_pb2
 from pulumi.runtime.sync_await import _sync_await
 
-from etcd_component.model import tested_versions
+from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.model.pulumi_command_line import PulumiCommandLine
 from etcd_component.resources.messages import display
 from etcd_component.ssh.errors import WorkstationError
 from etcd_component.ssh.workstation import local_failures
+from etcd_component.toolchain import tested_versions
 
 
 class _NeverRaised(pulumi.RunError):

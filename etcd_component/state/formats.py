@@ -9,9 +9,9 @@ from typing import Any, Final
 from etcd_component.advice.text import Text
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
-from etcd_component.model.words import join_words
 from etcd_component.render.desired_state import SCHEMA
 from etcd_component.state import results
+from etcd_component.text.words import join_words
 
 CURRENT: Final = "0.3"
 """The value of the components' output `format`, named after the first release that wrote it."""

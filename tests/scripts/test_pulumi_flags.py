@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from dev.driver import vault
-from etcd_component.model.pulumi_command_line import PulumiCommandLine
+from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 
 INLINE = f"""
 from pulumi import automation

@@ -12,9 +12,9 @@ from etcd_component.inventory.values import archives
 from etcd_component.inventory.values import proxy as proxy_values
 from etcd_component.model import releases
 from etcd_component.model.errors import InvalidValue, ReportedError
-from etcd_component.model.text import ascii_lines
 from etcd_component.shared.io import mirror
 from etcd_component.shared.io.proxy import Proxy
+from etcd_component.text.input_text import ascii_lines
 
 _SECONDS = 30
 _UNCHANGED_FILE = "use the SHA256SUMS file of the release, as it was published"

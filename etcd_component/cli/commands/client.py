@@ -9,9 +9,9 @@ from etcd_component.cli.commands import outputs
 from etcd_component.cli.commands.recover import recover
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.suggestions import hint
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY, ClientBundle, config_files
 from etcd_component.state import backend, editing
+from etcd_component.text.suggestions import hint
 
 
 def run(stack: str, name: str, directory: Path, at: str | None, cluster: str | None) -> None:

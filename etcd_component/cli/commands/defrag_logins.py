@@ -7,13 +7,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 
 from etcd_component.cli.stack import Stack
-from etcd_component.model.words import join_words
 from etcd_component.plan.delivery.login_verdicts import Verdict, judge_patronis, members_below
 from etcd_component.plan.observations import LoginsView
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.status.collect import scopes, servers
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.collect.servers import HostedClient
+from etcd_component.text.words import join_words
 
 _Members = dict[str, tuple[Scope, Server]]
 """The members of Patroni by their keys."""

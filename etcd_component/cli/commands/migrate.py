@@ -9,10 +9,10 @@ from typing import Any
 from etcd_component.advice.text import Text
 from etcd_component.cli import atomic_write, terminal
 from etcd_component.cli.commands.recover import recover
+from etcd_component.command_lines.stack_name import StackName
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import deprecated, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.stack_name import StackName
 from etcd_component.state import backend, formats, release_0_1
 
 

@@ -7,11 +7,11 @@ from pathlib import Path
 from etcd_component.cli import atomic_write, project, terminal
 from etcd_component.cli.commands import outputs
 from etcd_component.cli.stack import check_flag
+from etcd_component.command_lines.stack_name import StackName
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.monitor import RUNBOOK_URL
-from etcd_component.model.stack_name import StackName
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 

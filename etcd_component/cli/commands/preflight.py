@@ -16,7 +16,6 @@ from etcd_component.cli.stack import Stack
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.inventory import Configuration
 from etcd_component.model import Instance, InvalidInventory, Login, releases
-from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.observe import edit
 from etcd_component.observe.connections import logins, uploads
 from etcd_component.observe.existing_etcd.adoption import inspect_cluster
@@ -37,6 +36,7 @@ from etcd_component.ssh.settings import route
 from etcd_component.ssh.sudo import sudo_listing, sudo_password
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.status.collect import nodes
+from etcd_component.text.words import NEW_ADDRESS
 
 SECONDS = 130
 """Limit for `sudo -l`, which may ask a directory service."""

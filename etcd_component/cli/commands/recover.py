@@ -12,10 +12,10 @@ from typing import Any
 
 from etcd_component.cli import project
 from etcd_component.cli.terminal import say
+from etcd_component.command_lines.stack_name import NO_ORGANIZATION
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.stack_name import NO_ORGANIZATION
 from etcd_component.state import backend, integrity
 
 

@@ -10,9 +10,9 @@ from etcd_component.cli import advised_commands, secrets_provider, virtualenv
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
 from etcd_component.cli.terminal import say
+from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.pulumi_command_line import PulumiCommandLine
 from etcd_component.state import backend
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.stack import StackRecord

@@ -13,10 +13,10 @@ from functools import partial
 from typing import IO, Final, TextIO
 
 from etcd_component.cli import terminal
+from etcd_component.command_lines.message_protocol import Request
 from etcd_component.debug_log import children, handlers
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.message_protocol import Request
 from etcd_component.state import backend
 
 Reader = Callable[[str], None]

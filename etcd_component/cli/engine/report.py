@@ -18,9 +18,10 @@ from etcd_component.cli.engine.run_errors import RunErrors
 from etcd_component.cli.engine.running_step import is_our_step, subject_of
 from etcd_component.cli.engine.step_display import StepDisplay
 from etcd_component.cli.progress import Progress
+from etcd_component.command_lines import message_protocol
 from etcd_component.debug_log.errors import log_ignored
-from etcd_component.model import message_protocol, resource_names, resource_types
-from etcd_component.model.words import join_words
+from etcd_component.model import resource_names, resource_types
+from etcd_component.text.words import join_words
 
 _FAILED_COMMAND: Final = re.compile(r'(.*?): running "(?:[^"\\]|\\.)*":\s*(.*)', re.DOTALL)
 _CANCELLING: Final = " received; cancelling"

@@ -14,11 +14,11 @@ from etcd_component.cli import advised_commands, progress, terminal
 from etcd_component.cli.engine import flag_advice, process
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.prompts import dialog, passphrase
+from etcd_component.command_lines.message_protocol import Request
+from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.inventory import stack_file
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.message_protocol import Request
-from etcd_component.model.pulumi_command_line import PulumiCommandLine
 from etcd_component.state import backend
 
 _SHARED: Final = frozenset(

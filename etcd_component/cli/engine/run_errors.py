@@ -8,10 +8,10 @@ from etcd_component.cli import advised_commands, terminal
 from etcd_component.cli.engine import flag_advice, lost_connections
 from etcd_component.cli.engine.running_step import RunningStep, subject_of
 from etcd_component.model import resource_names
-from etcd_component.model.words import join_words
 from etcd_component.ssh import launcher_log
 from etcd_component.ssh.diagnosis.plugin_errors import KILLED
 from etcd_component.state import backend
+from etcd_component.text.words import join_words
 
 _CONSEQUENCE: Final = re.compile(
     r"(error: )?((preview|update|destroy) (failed|canceled)"

@@ -8,7 +8,7 @@ from etcd_component.cli import terminal
 from etcd_component.cli.engine import changes, phases
 from etcd_component.cli.engine.running_step import RunningStep, is_our_step, subject_of
 from etcd_component.cli.progress import Progress
-from etcd_component.model.words import join_words
+from etcd_component.text.words import join_words
 
 
 class StepDisplay:

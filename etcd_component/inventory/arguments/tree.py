@@ -20,7 +20,7 @@ from etcd_component.inventory.arguments.table import (
 from etcd_component.inventory.schema.value_types import CERTIFICATE_NAMES
 from etcd_component.inventory.values import Verbatim, as_list, kind, leaves
 from etcd_component.model.errors import Diagnostics, redact_key
-from etcd_component.model.suggestions import closest
+from etcd_component.text.suggestions import closest
 
 
 class UnknownArgument(enum.Enum):

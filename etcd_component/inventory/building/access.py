@@ -19,9 +19,9 @@ from etcd_component.inventory.values import Located, format_value, rbac
 from etcd_component.model import ROOT, Client, Permission, Role, User, backup
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
 from etcd_component.model.rbac import PermissionType, Scope
-from etcd_component.model.suggestions import hint
 from etcd_component.remote_agent.command_line import command_line
 from etcd_component.render import access as declared
+from etcd_component.text.suggestions import hint
 
 MAX_ENTRIES: Final = 1000
 """The limit on the entries in each of `etcd_roles`, `etcd_users` and `etcd_clients`."""

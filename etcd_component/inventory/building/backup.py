@@ -19,11 +19,11 @@ from etcd_component.inventory.values import Located, format_value
 from etcd_component.model import Backup, BackupTarget, Restore, StoreKind
 from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
-from etcd_component.model.words import join_words
 from etcd_component.shared.backups import backup_names, s3_endpoint
 from etcd_component.shared.restore.kept_data import kept_name_in
 from etcd_component.shared.restore.sources import LATEST
 from etcd_component.ssh.workstation import paths
+from etcd_component.text.words import join_words
 
 _SECRETS: Final = {field.name for field in TARGET_FIELDS if field.type.is_secret}
 _INSTANCE_NAME: Final = re.compile(r"[a-z0-9.-]+-\d+")

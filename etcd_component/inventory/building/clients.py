@@ -14,8 +14,8 @@ from etcd_component.model.delivery import usual_directory
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
 from etcd_component.model.rbac import NO_KEYS, PermissionType
 from etcd_component.model.settings import PREPARE
-from etcd_component.model.words import join_words
 from etcd_component.shared.machine.paths import overlap
+from etcd_component.text.words import join_words
 
 _PREFIX_FIX: Final[Mapping[Kind, str]] = {
     "patroni": "set it to Patroni's namespace and scope, such as prefix: /pg/main/",

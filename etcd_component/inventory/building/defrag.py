@@ -14,9 +14,9 @@ from etcd_component.inventory.values import Located, format_value, quantities
 from etcd_component.model import Defrag
 from etcd_component.model.defrag import USER
 from etcd_component.model.errors import Diagnostics, InvalidValue
-from etcd_component.model.suggestions import hint
-from etcd_component.model.text import trim
 from etcd_component.shared.values.sizes import MIB
+from etcd_component.text.input_text import trim
+from etcd_component.text.suggestions import hint
 
 _TIME: Final = r"([01]?[0-9]|2[0-3]|24(?=:00)):([0-5][0-9])"
 _WINDOW: Final = re.compile(rf"{_TIME} ?[-\u2013] ?{_TIME}(?: +(\S+))?")

@@ -5,8 +5,8 @@ from collections.abc import Iterable
 from etcd_component.advice.text import join
 from etcd_component.inventory.building.builder import InstanceBuilder
 from etcd_component.model.errors import Diagnostics
-from etcd_component.model.words import join_words
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
+from etcd_component.text.words import join_words
 
 
 def report(

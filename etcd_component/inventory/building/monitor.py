@@ -18,8 +18,8 @@ from etcd_component.inventory.values import Located, Reader, format_value, netwo
 from etcd_component.model import Cluster, Instance, Monitor, Node
 from etcd_component.model.errors import Diagnostics, InvalidValue, redact_key
 from etcd_component.model.monitor import LISTEN_ADDRESS, PORT
-from etcd_component.model.suggestions import hint
 from etcd_component.shared.machine.paths import overlap
+from etcd_component.text.suggestions import hint
 
 ALERTS_PORT: Final = Monitor.alerts_port
 _MAX_DAYS: Final = 99_999

@@ -24,7 +24,7 @@ from etcd_component.inventory.values import (
 )
 from etcd_component.inventory.values.quantities import amount, byte_count, duration
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.suggestions import closest, hint
+from etcd_component.text.suggestions import closest, hint
 
 _DECLARED_MEMBERS: Final = Text("the members are those of the {inventory}")
 _MANAGED: Final = MappingProxyType(

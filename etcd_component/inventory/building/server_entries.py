@@ -16,7 +16,7 @@ from etcd_component.inventory.schema.entries import read_fields
 from etcd_component.inventory.schema.login_fields import LOGIN
 from etcd_component.inventory.values import Located, format_value, network
 from etcd_component.model.errors import Diagnostics, InvalidValue
-from etcd_component.model.suggestions import closest, hint
+from etcd_component.text.suggestions import closest, hint
 
 MAX_SERVERS: Final = 1000
 """The limit on the servers of one client."""

@@ -8,7 +8,7 @@ from etcd_component.advice.text import Text
 from etcd_component.inventory.values import format_value
 from etcd_component.inventory.values.quantities import nanoseconds
 from etcd_component.model import Settings
-from etcd_component.model.words import join_words
+from etcd_component.text.words import join_words
 
 DEMOTION_ACCEPTED: Final = "demotion-accepted"
 _KUBERNETES_HISTORY: Final = 600 * 10**9

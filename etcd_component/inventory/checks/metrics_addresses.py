@@ -7,9 +7,9 @@ from typing import Final
 from etcd_component.inventory.building.builder import ClusterBuilder
 from etcd_component.model import Instance
 from etcd_component.model.errors import Diagnostics
-from etcd_component.model.words import join_words
 from etcd_component.render import yaml_text
 from etcd_component.shared.adoption.adoption import endpoint
+from etcd_component.text.words import join_words
 
 _KEY: Final = "listen-metrics-urls"
 _FIX: Final = "use the address 127.0.0.1, or 0.0.0.0 for all addresses of each machine"

@@ -17,7 +17,7 @@ from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Located, as_list, format_value
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
-from etcd_component.model.words import some_of
+from etcd_component.text.words import some_of
 
 
 @dataclass(frozen=True, slots=True)

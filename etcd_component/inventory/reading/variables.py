@@ -24,7 +24,7 @@ from etcd_component.inventory.schema.parameters import (
 from etcd_component.inventory.values import Located, Uncut
 from etcd_component.model import Kind, deprecated
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, redact_key
-from etcd_component.model.words import join_words
+from etcd_component.text.words import join_words
 
 Vars = Mapping[str, Located]
 """Variables by name, with their locations."""

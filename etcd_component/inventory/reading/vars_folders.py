@@ -26,7 +26,7 @@ from etcd_component.model.errors import (
     InvalidInventory,
     InvalidValue,
 )
-from etcd_component.model.suggestions import hint
+from etcd_component.text.suggestions import hint
 
 GROUPS: Final = "group_vars"
 HOSTS: Final = "host_vars"

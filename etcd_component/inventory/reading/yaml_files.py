@@ -10,8 +10,8 @@ from etcd_component.advice.text import Text
 from etcd_component.inventory.reading import yaml_nodes
 from etcd_component.inventory.reading.limits import MAX_BYTES, SPLIT, Budget
 from etcd_component.inventory.values import kind
-from etcd_component.model import text
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from etcd_component.text import input_text
 
 _ODD_SPACE: Final = re.compile(
     r"^ *(?:[\w.-]+:)?([\xa0\u2000-\u200b\u202f\u2060\u3000])", re.MULTILINE
@@ -36,7 +36,7 @@ def read_text(path: Path, errors: str = "strict") -> str:
     if len(content) > MAX_BYTES:
         raise file_error(path, f"it is larger than the limit of {MAX_BYTES // 1024**2} MiB", SPLIT)
     try:
-        return text.decode(content, errors)
+        return input_text.decode(content, errors)
     except UnicodeDecodeError as error:
         line = content.count(b"\n", 0, error.start) + 1
         raise file_error(path, "it is not UTF-8 text", "save it as UTF-8", line) from None

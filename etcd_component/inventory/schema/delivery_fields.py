@@ -11,7 +11,7 @@ from etcd_component.inventory.schema.declarations import Declaration
 from etcd_component.inventory.schema.login_fields import LOGIN
 from etcd_component.inventory.values import client_paths, network
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.words import OMIT
+from etcd_component.text.words import OMIT
 
 SERVER_FIELDS: Final = (
     Declaration(

@@ -7,8 +7,8 @@ from etcd_component.inventory import values
 from etcd_component.inventory.schema.declarations import Declaration, readers
 from etcd_component.inventory.values import Located, Reader, rbac
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue, redact_key
-from etcd_component.model.suggestions import hint
-from etcd_component.model.words import join_words
+from etcd_component.text.suggestions import hint
+from etcd_component.text.words import join_words
 
 _Entry = TypeVar("_Entry")
 

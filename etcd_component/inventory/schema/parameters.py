@@ -9,8 +9,8 @@ from etcd_component.inventory import values
 from etcd_component.inventory.schema.declarations import Level, Parameter
 from etcd_component.inventory.schema.parameter_table import GROUPS
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.suggestions import closest
 from etcd_component.ssh.sudo import sudoers
+from etcd_component.text.suggestions import closest
 
 
 def read(parameter: Parameter, value: Any) -> Any:

@@ -12,10 +12,10 @@ from typing import Any, Final
 from etcd_component.advice.text import Text, either
 from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.suggestions import hint
-from etcd_component.model.text import trim
-from etcd_component.model.words import OMIT
 from etcd_component.remote_agent.command_line import command_line
+from etcd_component.text.input_text import trim
+from etcd_component.text.suggestions import hint
+from etcd_component.text.words import OMIT
 
 Reader = Callable[[Any], Any]
 """Converts a YAML value to a model value. Raises InvalidValue."""

@@ -11,7 +11,7 @@ from etcd_component.inventory.values import fix_for_text
 from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model import AgeKey
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.text import repair_pasted_file
+from etcd_component.text.input_text import repair_pasted_file
 
 _PUBLIC, _PRIVATE = "age", "age-secret-key-"
 """Prefixes of Bech32, see https://age-encryption.org/v1."""

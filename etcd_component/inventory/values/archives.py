@@ -11,7 +11,7 @@ from etcd_component.inventory.values.files import path
 from etcd_component.inventory.values.network import may_hold_login, url_parts
 from etcd_component.model import releases
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.text import trim
+from etcd_component.text.input_text import trim
 
 
 def version(value: Any) -> str:

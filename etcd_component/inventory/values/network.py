@@ -19,8 +19,8 @@ from etcd_component.inventory.values import (
     text,
 )
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.text import trim
-from etcd_component.model.words import OMIT
+from etcd_component.text.input_text import trim
+from etcd_component.text.words import OMIT
 
 MAX_PORT: Final = 65535
 MAX_NAME: Final = 50

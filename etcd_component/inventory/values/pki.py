@@ -16,7 +16,7 @@ from etcd_component.inventory.values import (
 )
 from etcd_component.model import EXTERNAL, Authority
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.text import repair_pasted_file
+from etcd_component.text.input_text import repair_pasted_file
 
 MAX_AUTHORITY: Final = 999_999
 

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from etcd_component.inventory.values import Reader, as_integer, format_value, integer
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.text import trim
+from etcd_component.text.input_text import trim
 
 MAX_ELECTION_MS: Final = 50000
 """The limit of etcd (`embed/config.go`)."""

@@ -20,7 +20,7 @@ from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model import ROOT
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.settings import PREPARE
-from etcd_component.model.words import OMIT
+from etcd_component.text.words import OMIT
 
 MAX_PASSWORD_BYTES: Final = 72
 """The limit of bcrypt, which etcd hashes passwords with."""

@@ -9,10 +9,10 @@ from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.advice.database_servers import AFTER_LEADER, DIRECTORY, INSTALL
 from etcd_component.advice.remedy import mention
 from etcd_component.advice.text import Text, join
-from etcd_component.model.words import some_of
 from etcd_component.plan.delivery import coverage
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.scope import Scope
+from etcd_component.text.words import some_of
 
 _DIRECTORIES = {PATRONI: DIRECTORY, VIP_MANAGER: "/etc/vip-manager"}
 """The directory of the files for each kind of client, as the manual gives it."""

@@ -9,7 +9,6 @@ from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.model import Cluster, resource_names
 from etcd_component.model.expiry import describe_expiry, expires_soon
-from etcd_component.model.words import some_of
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.pki.revocations import serials_of
 from etcd_component.plan.pki.types import Certificates, FormerFilesPlan, RevocationPlan
@@ -20,6 +19,7 @@ from etcd_component.shared.pki.certificates import Certificate
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.former_files import FormerCertificate, FormerFiles
 from etcd_component.state.records.pki import PkiRecord, Revocations
+from etcd_component.text.words import some_of
 
 
 @dataclass(frozen=True, slots=True)

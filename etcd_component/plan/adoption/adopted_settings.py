@@ -7,10 +7,10 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
-from etcd_component.model.words import join_words
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.pki import certificates
+from etcd_component.text.words import join_words
 
 
 def refuse_unsupported_edits(plan: ClusterPlan) -> Iterator[PlanProblem]:

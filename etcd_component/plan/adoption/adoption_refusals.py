@@ -7,12 +7,12 @@ from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import releases
 from etcd_component.model.adoption import Adoption
-from etcd_component.model.words import join_words
 from etcd_component.plan.adoption import adopted_cluster
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.text.words import join_words
 
 
 def refuse_from_state(plan: ClusterPlan) -> Iterator[PlanProblem]:

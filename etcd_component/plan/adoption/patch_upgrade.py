@@ -10,10 +10,10 @@ from etcd_component.etcd_api.versions import lists_members_without_login, number
 from etcd_component.inventory.running import running_release
 from etcd_component.model import Cluster, Settings, releases
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.words import join_words
 from etcd_component.shared.adoption.adoption_release import can_switch
 from etcd_component.shared.adoption.found import Found, oldest_version
 from etcd_component.shared.machine.finding import MachineFinding
+from etcd_component.text.words import join_words
 
 
 def with_upgrade(cluster: Cluster, members: Collection[Found]) -> Cluster:

@@ -9,7 +9,6 @@ from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
-from etcd_component.model.words import join_words
 from etcd_component.plan.delivery import coverage, invalidations, lockouts, verification
 from etcd_component.plan.delivery.invalidations import Invalidation
 from etcd_component.plan.delivery.verification import Reason, Reports, ServerObstacle, Successor
@@ -27,6 +26,7 @@ from etcd_component.shared.protocol.delivery import (
     DeliveryReport,
     FoundSettings,
 )
+from etcd_component.text.words import join_words
 
 _NEXT_LINE = ".\n  "
 _UNREAD = PatroniView(ScopesReading(error="they were not read"))

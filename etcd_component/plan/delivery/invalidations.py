@@ -8,13 +8,13 @@ from dataclasses import dataclass
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.model import Client
-from etcd_component.model.words import join_words
 from etcd_component.plan.delivery import coverage
 from etcd_component.plan.delivery.verification import Successor
 from etcd_component.plan.pki import ca_rotation, trust_change
 from etcd_component.plan.types import ClusterPlan, Mode
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.delivery import FoundSettings
+from etcd_component.text.words import join_words
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,7 +7,6 @@ from etcd_component.advice.database_servers import BEFORE_RESTART
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
-from etcd_component.model.words import inflect, join_words, sentence
 from etcd_component.plan.delivery import reachability, tokens
 from etcd_component.plan.delivery.reachability_types import Reach, Reachability, RemovalCheck
 from etcd_component.plan.engine.replace_option import replaced_members
@@ -16,6 +15,7 @@ from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
 from etcd_component.shared.protocol.delivery import ProbeFailure
+from etcd_component.text.words import inflect, join_words, sentence
 
 
 def refusals(stack: StackPlan) -> Iterator[PlanProblem]:

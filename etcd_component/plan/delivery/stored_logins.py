@@ -7,7 +7,6 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, join
-from etcd_component.model.words import join_words
 from etcd_component.plan.delivery import login_verdicts, tokens, verification
 from etcd_component.plan.delivery.login_verdicts import (
     Patroni,
@@ -22,6 +21,7 @@ from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.text.words import join_words
 
 _NEXT_LINE = ".\n  "
 _WITHOUT_PLAN = "To do only the steps that end no token first, update without `--plan`"

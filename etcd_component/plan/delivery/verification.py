@@ -13,7 +13,6 @@ from etcd_component.advice.database_servers import AFTER_LEADER, PatroniCommands
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
-from etcd_component.model.words import join_words
 from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations, DeliveryPlan
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
@@ -21,6 +20,7 @@ from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.diagnosis.failures import Failure, Kind
+from etcd_component.text.words import join_words
 
 Reports = Mapping[str, DeliveryReport]
 """The reports of one client's servers, by address."""

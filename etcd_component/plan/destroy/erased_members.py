@@ -14,13 +14,13 @@ from urllib.parse import urlsplit
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import DESTROY, UP, Action, Edit, Manual, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.model.words import join_words
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.text.words import join_words
 
 _PAGE: Final = "`etcd-cluster help destroy/members-are-erased`"
 _FILE: Final = "./final.db"

@@ -8,7 +8,6 @@ from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
 from etcd_component.model import Monitor, resource_names
-from etcd_component.model.words import join_words
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -16,6 +15,7 @@ from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
+from etcd_component.text.words import join_words
 
 
 def migrating_clusters(previous: StackRecord) -> list[str]:

@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
-from etcd_component.model.words import join_words
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
+from etcd_component.text.words import join_words
 
 STATE_ONLY = "removed from the state only (retain_on_delete)"
 

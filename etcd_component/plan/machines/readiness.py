@@ -10,7 +10,6 @@ from etcd_component.advice.text import Text, aside
 from etcd_component.model import Instance
 from etcd_component.model.errors import mask_secret
 from etcd_component.model.login import host_and_port
-from etcd_component.model.words import join_words
 from etcd_component.plan.machines import replaced_machines
 from etcd_component.plan.observations import NO_CLAIM, NO_DATA, HostingMachine
 from etcd_component.plan.problem import PlanProblem
@@ -22,6 +21,7 @@ from etcd_component.ssh.credentials import key_format
 from etcd_component.ssh.diagnosis import failures
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.text.words import join_words
 
 
 def refuse_unusable(stack: StackPlan) -> Iterator[PlanProblem]:

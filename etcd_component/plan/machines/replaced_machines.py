@@ -7,10 +7,10 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import Instance
-from etcd_component.model.words import NEW_ADDRESS, join_words
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.text.words import NEW_ADDRESS, join_words
 
 
 def is_replaced(previous: ClusterRecord, instance: Instance) -> bool:

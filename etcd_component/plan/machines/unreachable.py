@@ -12,13 +12,13 @@ from dataclasses import replace
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.words import join_words
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, quorum_troubles
 from etcd_component.shared.space import defrag
+from etcd_component.text.words import join_words
 
 
 def instances_to_probe(plan: ClusterPlan) -> list[Instance]:

@@ -7,13 +7,13 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model.login import Login, SudoAttempt
-from etcd_component.model.words import join_words
 from etcd_component.plan.machines import ssh_logins
 from etcd_component.plan.observations import OutdatedLogin
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.ssh.diagnosis.failures import RELOGIN, kind_of
 from etcd_component.ssh.sudo import sudoers
+from etcd_component.text.words import join_words
 
 
 def refuse_losing_sound_data(stack: StackPlan) -> Iterator[PlanProblem]:

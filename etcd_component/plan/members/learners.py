@@ -5,11 +5,11 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.model.words import join_words
 from etcd_component.plan.engine import replace_option
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, MemberAction, StackPlan
 from etcd_component.shared.members.configuration import max_learners
+from etcd_component.text.words import join_words
 
 
 def refuse_join_over_limit(plan: ClusterPlan) -> Iterator[PlanProblem]:

@@ -6,9 +6,9 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
-from etcd_component.model.words import join_words
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.text.words import join_words
 
 
 def refuse_removal_without_quorum(plan: ClusterPlan) -> Iterator[PlanProblem]:

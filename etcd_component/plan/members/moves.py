@@ -6,13 +6,13 @@ from urllib.parse import urlsplit
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.words import join_words
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, MovePlan
 from etcd_component.shared.members.moving import learner_objection
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.machine import Counters
+from etcd_component.text.words import join_words
 
 
 def build_plan(previous: ClusterRecord, instance: Instance, restore_number: int) -> MovePlan | None:

@@ -10,7 +10,6 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import REPEAT_LATER, Action, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.words import join_words
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.members import immutable_fields
 from etcd_component.plan.observations import Occupants
@@ -19,6 +18,7 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.stack import StackRecord
+from etcd_component.text.words import join_words
 
 
 def find_contested(stack: StackPlan) -> list[Instance]:

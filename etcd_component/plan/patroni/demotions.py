@@ -9,7 +9,6 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join
-from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.delivery import coverage, early_edits, lockouts
 from etcd_component.plan.engine import review_scope
@@ -27,6 +26,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.text.words import join_words, some_of
 
 _NEXT_LINE = ".\n  "
 _MOST_NAMES = 8

@@ -5,13 +5,13 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
 from etcd_component.advice.text import Text, parameter
-from etcd_component.model.words import join_words
 from etcd_component.plan.access.client_commands import name_vip_manager
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import RESUME, Certain, Possible
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.operations.operations import RECOVERIES
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, client_prefix
+from etcd_component.text.words import join_words
 
 
 class Instructions:

@@ -14,7 +14,6 @@ from etcd_component.advice.database_servers import IF_CUT_OFF
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -22,6 +21,7 @@ from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.discovery import discovery_seconds
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
+from etcd_component.text.words import join_words, some_of
 
 _MOST_NAMES = 8
 _UNREAD = Scope("")

@@ -20,7 +20,6 @@ from etcd_component.advice.database_servers import advise_activation
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, prefix_end
 from etcd_component.model import ROOT, User, backup, defrag
-from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.delivery import coverage
 from etcd_component.plan.delivery.early_edits import Evidence
@@ -40,6 +39,7 @@ from etcd_component.shared.access.hold import lasting_user
 from etcd_component.shared.access.permissions import RangePermission, covers
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope, client_prefix
+from etcd_component.text.words import join_words, some_of
 
 _EVERYTHING = (RangePermission.from_bytes("readwrite", b"\0", NO_END),)
 _LONGEST_PREFIX = 253

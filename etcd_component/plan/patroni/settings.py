@@ -8,13 +8,13 @@ from etcd_component.advice.clients import AUTHENTICATION, FIXED_PATRONI, STRICTE
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import lists_members_without_login
-from etcd_component.model.words import join_words
 from etcd_component.plan.patroni import logins
 from etcd_component.plan.patroni.risk import RESUME, Certain, Possible, Risk
 from etcd_component.plan.types import ClusterPlan, Mode
 from etcd_component.shared.patroni import compatibility
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.shared.values.parsing import value_in
+from etcd_component.text.words import join_words
 
 _UPDATE = (
     f"update Patroni to {FIXED_PATRONI} on each database server;"

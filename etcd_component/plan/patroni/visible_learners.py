@@ -8,7 +8,6 @@ from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Member
-from etcd_component.model.words import join_words
 from etcd_component.plan.delivery import tokens
 from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import PatroniView
@@ -17,6 +16,7 @@ from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan, names_of
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni import learners
+from etcd_component.text.words import join_words
 
 
 def needs_member_list(stack: StackPlan, plan: ClusterPlan) -> bool:

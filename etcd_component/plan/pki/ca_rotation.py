@@ -9,12 +9,12 @@ from collections.abc import Iterator
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import REPEAT_LATER, Edit, EditKind, Remedy
 from etcd_component.model import Cluster
-from etcd_component.model.words import join_words
 from etcd_component.plan.pki import ca_renewal, cas_in_use, rotation_steps
 from etcd_component.plan.pki.types import RotationPlan
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.pki import PkiRecord
+from etcd_component.text.words import join_words
 
 
 def signer_label(cluster: Cluster) -> str:

@@ -7,11 +7,11 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
-from etcd_component.model.words import join_words
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import LeftBehind
+from etcd_component.text.words import join_words
 
 _ADVICE = (
     "Wipe the disks of those machines, or keep them powered off, and take their addresses out of"

@@ -6,11 +6,11 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.words import join_words
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, FencingPlan, RestorePlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import UNRECORDED, LeftBehind
+from etcd_component.text.words import join_words
 
 
 def build_plan(

@@ -6,13 +6,13 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Restore
-from etcd_component.model.words import join_words
 from etcd_component.plan.observations import SnapshotFile
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.restore import fencing
 from etcd_component.plan.types import ClusterPlan, RestorePlan, StackPlan
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.restore.restoring import find_quota_problem
+from etcd_component.text.words import join_words
 
 
 def refuse_unsafe(stack: StackPlan) -> Iterator[PlanProblem]:

@@ -11,10 +11,10 @@ from etcd_component.etcd_api import minors, versions
 from etcd_component.etcd_api.auth import NO_END, declared_name
 from etcd_component.model import ROOT, Cluster, Settings, User, releases
 from etcd_component.model.errors import InvalidValue
-from etcd_component.model.words import join_words
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.machine.finding import MachineFinding
+from etcd_component.text.words import join_words
 
 _NAMED = 5
 """A message names at most this many users."""

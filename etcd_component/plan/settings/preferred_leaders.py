@@ -9,12 +9,12 @@ from collections.abc import Iterator
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.model import Cluster
-from etcd_component.model.words import join_words
 from etcd_component.model.zones import Zones
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.settings.types import ZonesPlan
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.text.words import join_words
 
 
 def build_plan(previous: ClusterRecord, cluster: Cluster) -> ZonesPlan:

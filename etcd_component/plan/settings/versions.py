@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
-from etcd_component.model.words import join_words
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.members import version as decide
 from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.text.words import join_words
 
 
 def refuse_unsupported_change(plan: ClusterPlan) -> Iterator[PlanProblem]:

@@ -9,11 +9,11 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.model import Cluster
-from etcd_component.model.suggestions import hint
-from etcd_component.model.words import join_words
 from etcd_component.model.zones import Zones
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.text.suggestions import hint
+from etcd_component.text.words import join_words
 
 _ENOUGH_ZONES = 3
 

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
 from etcd_component.model import ROOT
-from etcd_component.model.words import sentence
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.text.words import sentence
 
 
 def changes(plan: ClusterPlan) -> Iterator[str]:

@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, ROOT
-from etcd_component.model.words import join_words
 from etcd_component.plan.settings.types import Switch
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.text.words import join_words
 
 
 def changes(plan: ClusterPlan) -> Iterator[str]:

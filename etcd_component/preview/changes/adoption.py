@@ -5,12 +5,12 @@ from collections.abc import Iterator, Mapping
 
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
-from etcd_component.model.words import join_words, sentence
 from etcd_component.plan.adoption import setting_changes
 from etcd_component.plan.types import AdoptionPlan, ClusterPlan
 from etcd_component.preview.changes import access, timers
 from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.shared.adoption.found import ACCEPTED, OURS, Found
+from etcd_component.text.words import join_words, sentence
 
 _FAULT_TOLERANT = 3
 """The fewest voters that keep their quorum while one restarts."""

@@ -4,7 +4,6 @@ from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Authority, Client, Settings
-from etcd_component.model.words import join_words, sentence
 from etcd_component.plan.pki.types import (
     CertificatePlan,
     PkiPlan,
@@ -13,6 +12,7 @@ from etcd_component.plan.pki.types import (
     TrustPlan,
 )
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.text.words import join_words, sentence
 
 
 def changes(plan: ClusterPlan) -> Iterator[str]:

@@ -7,7 +7,6 @@ from etcd_component.advice import clients as table
 from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
 from etcd_component.advice.remedy import mention
 from etcd_component.advice.text import Text, join
-from etcd_component.model.words import join_words
 from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
 from etcd_component.plan.access.client_needs import ends_only_passwords
 from etcd_component.plan.access.types import ClientNeed
@@ -16,6 +15,7 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.pki.trust_change import depends_only_on_files
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.patroni.compatibility import survives_a_stalled_leader
+from etcd_component.text.words import join_words
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,7 +7,6 @@ from dataclasses import replace
 from etcd_component.advice import clients as table
 from etcd_component.advice.text import join
 from etcd_component.model import Client, Delivery
-from etcd_component.model.words import join_words, sentence, some_of
 from etcd_component.plan.delivery import coverage, login_verdicts, stored_logins
 from etcd_component.plan.delivery.verification import (
     Reports,
@@ -18,6 +17,7 @@ from etcd_component.plan.delivery.verification import (
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.protocol.delivery import PASSWORD, USER, ClientProgram, DeliveryReport
+from etcd_component.text.words import join_words, sentence, some_of
 
 _PENDING = "which also applies any pending settings of PostgreSQL"
 

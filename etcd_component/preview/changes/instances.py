@@ -6,7 +6,6 @@ from typing import NamedTuple
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model.releases import number
-from etcd_component.model.words import inflect, join_words, sentence
 from etcd_component.plan.operations import has_reached_version
 from etcd_component.plan.settings.types import Switch
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan
@@ -15,6 +14,7 @@ from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.shared.machine.node_services import SERVICES
+from etcd_component.text.words import inflect, join_words, sentence
 
 
 class _Change(NamedTuple):

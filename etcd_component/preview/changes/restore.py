@@ -6,11 +6,11 @@ from dataclasses import replace
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.text import Text, join, parameter
 from etcd_component.model import Cluster, Restore
-from etcd_component.model.words import join_words, sentence
 from etcd_component.plan.types import ClusterPlan, RestorePlan
 from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.values.times import format_utc, how_old
+from etcd_component.text.words import join_words, sentence
 
 _NAMED_SCOPES = 5
 

@@ -5,10 +5,10 @@ from collections.abc import Iterator
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
-from etcd_component.model.words import sentence
 from etcd_component.plan.types import ClusterPlan, UnfinishedDestroy
 from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.text.words import sentence
 
 _TAKEN_BACK = "an unfinished destroy is taken back"
 

@@ -8,7 +8,6 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 
 from etcd_component.model import Client
-from etcd_component.model.words import some_of
 from etcd_component.plan.delivery.login_verdicts import Trial, patroni_clients
 from etcd_component.plan.delivery.verification import Successor
 from etcd_component.plan.observations import LoginsView
@@ -18,6 +17,7 @@ from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
 from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.status.collect.visit import Visit
+from etcd_component.text.words import some_of
 
 _Look = Callable[[Sequence[Client]], dict[str, dict[str, DeliveryReport]]]
 _NOT_RELOADED = "It was not reloaded, because that failed on a replica"

@@ -9,7 +9,6 @@ from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
-from etcd_component.model.words import inflect, join_words, sentence, some_of
 from etcd_component.plan.delivery import verification
 from etcd_component.plan.delivery.coverage import new_servers
 from etcd_component.plan.delivery.types import CredentialRotation
@@ -19,6 +18,7 @@ from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Procedure
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import DeliveryReport
+from etcd_component.text.words import inflect, join_words, sentence, some_of
 
 _AGAIN = Remedy("Then run {up} again", up=UP)
 _OLD_PASSWORD, _TEMPORARY = "the old password", "the temporary user for the change of password"

@@ -20,11 +20,11 @@ from typing import TypeVar, cast
 
 import pulumi
 
+from etcd_component.command_lines import message_protocol
+from etcd_component.command_lines.stack_name import NO_ORGANIZATION
 from etcd_component.debug_log import handlers
 from etcd_component.debug_log.errors import ignoring
-from etcd_component.model import message_protocol
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.stack_name import NO_ORGANIZATION
 from etcd_component.observe.pulumi_arguments import Invocation, invocation
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk

@@ -9,10 +9,10 @@ from importlib import metadata
 import pulumi
 from pulumi.runtime import settings
 
-from etcd_component.model import tested_versions
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor
 from etcd_component.resources.messages import display
+from etcd_component.toolchain import tested_versions
 
 
 def require_interfaces() -> None:

@@ -4,7 +4,7 @@ import pulumi
 
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.text import change_in_both
-from etcd_component.model import message_protocol
+from etcd_component.command_lines import message_protocol
 from etcd_component.shared.io.printable import printable_message
 
 

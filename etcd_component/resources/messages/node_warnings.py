@@ -14,8 +14,9 @@ from pathlib import Path
 
 import pulumi
 
+from etcd_component.command_lines import message_protocol
 from etcd_component.debug_log.errors import ignoring
-from etcd_component.model import Login, message_protocol
+from etcd_component.model import Login
 from etcd_component.remote_agent import transcript
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, rerun_triggers, run

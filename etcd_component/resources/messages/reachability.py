@@ -18,7 +18,6 @@ import pulumi
 from etcd_component.advice.message import MEMBER_DOWN, Message
 from etcd_component.advice.text import Text, render
 from etcd_component.model import Cluster, Instance, Login
-from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
@@ -30,6 +29,7 @@ from etcd_component.ssh.settings import route
 from etcd_component.ssh.workstation import local_failures
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import signs_of_life
+from etcd_component.text.words import NEW_ADDRESS
 
 _SECONDS = 1.0
 """The timeout for connecting to a client port."""

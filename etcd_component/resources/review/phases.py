@@ -11,8 +11,9 @@ from typing import Any, Protocol, Self
 import pulumi
 
 from etcd_component.advice.message import Message, Rank
+from etcd_component.command_lines import message_protocol
 from etcd_component.inventory import Configuration
-from etcd_component.model import Cluster, message_protocol
+from etcd_component.model import Cluster
 from etcd_component.model.login import Transport
 from etcd_component.observe import edit
 from etcd_component.observe.clients import known_members, scopes

@@ -8,8 +8,9 @@ import pulumi
 from etcd_component.advice.codes import code_of
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.text import Text, join
+from etcd_component.command_lines import message_protocol
 from etcd_component.inventory.checks.client_advice import DEMOTION_ACCEPTED
-from etcd_component.model import Cluster, message_protocol
+from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.clients.client_servers import Seen
 from etcd_component.observe.drift import DriftObserver

@@ -7,12 +7,12 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from etcd_component.advice.text import Text, either
-from etcd_component.model.text import decode, repair_pasted_file, trim
 from etcd_component.ssh import client
 from etcd_component.ssh.credentials import identities, key_format
 from etcd_component.ssh.errors import USE_OPENSSH, LoginError, collect_findings
 from etcd_component.ssh.settings.config import AGENT_VARIABLE, HostConfig
 from etcd_component.ssh.workstation import paths
+from etcd_component.text.input_text import decode, repair_pasted_file, trim
 
 _HARDWARE_IDENTITIES = ("id_ed25519_sk", "id_ecdsa_sk")
 

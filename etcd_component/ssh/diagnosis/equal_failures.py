@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from etcd_component.advice import node_output
 from etcd_component.advice.text import Part, Text, join
-from etcd_component.model.words import join_words
+from etcd_component.text.words import join_words
 
 
 class MachineFailure(NamedTuple):

@@ -13,12 +13,12 @@ from etcd_component.advice.remedy import mention
 from etcd_component.advice.text import Text, either
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import AUTHORITY, Login, host_and_port
-from etcd_component.model.text import ascii_lines
 from etcd_component.ssh import dial
 from etcd_component.ssh.diagnosis.equal_failures import quoted
 from etcd_component.ssh.errors import USE_OPENSSH, LoginError
 from etcd_component.ssh.settings.config import DEFAULT_PORT, DEFAULT_USER, HostConfig
 from etcd_component.ssh.workstation import paths, tools
+from etcd_component.text.input_text import ascii_lines
 
 HOST_KEY_TYPES = (
     "ssh-ed25519",

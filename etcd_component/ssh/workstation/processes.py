@@ -5,9 +5,9 @@ import subprocess
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
+from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 from etcd_component.debug_log.children import run
 from etcd_component.debug_log.errors import ignoring, log_ignored
-from etcd_component.model.pulumi_command_line import PulumiCommandLine
 
 
 def find_engine_pid() -> int | None:

@@ -9,12 +9,12 @@ from dataclasses import dataclass
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.advice.text import join
 from etcd_component.etcd_api.members import Member
-from etcd_component.model.words import join_words
 from etcd_component.plan.destroy.erased_members import Kept, Remains, advise_data_recovery
 from etcd_component.shared.adoption.adoption import endpoint
 from etcd_component.shared.adoption.found import ACCEPTED, Found
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.status.discovery.inspection import Inspection
+from etcd_component.text.words import join_words
 
 
 @dataclass(frozen=True, slots=True)

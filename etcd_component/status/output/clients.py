@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from typing import Any
 
-from etcd_component.model.words import join_words
 from etcd_component.status.findings.clients.copies import OUTDATED
 from etcd_component.status.findings.clients.rotations import UNFINISHED
 from etcd_component.status.output import table
 from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.output.repeats import without_repeats
 from etcd_component.status.results import ClientsReport, ServerRow, StatusFinding
+from etcd_component.text.words import join_words
 
 _COLUMNS = ("client", "server", "program", "files", "cert expires")
 

@@ -8,9 +8,9 @@ from urllib.parse import urlsplit
 from etcd_component.advice.remedy import Command, Edit, EditKind, Manual, Step
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, capitalise, either
-from etcd_component.model.words import join_words
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.output.layout import TextLayout
+from etcd_component.text.words import join_words
 
 _Instruction = tuple[str, list[str]]
 """A sentence without its final punctuation, and the lines to copy, which are never wrapped."""

@@ -11,7 +11,6 @@ from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Manual
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, render
 from etcd_component.model import deprecated
-from etcd_component.model.words import join_words
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.values.sizes import format_size as size
@@ -25,6 +24,7 @@ from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.output.repeats import steps_without_repeats, without_repeats
 from etcd_component.status.results import ExitStatus, PostgresReport, Report, Row, StatusFinding
 from etcd_component.status.triage import fix
+from etcd_component.text.words import join_words
 
 _COLUMNS = (
     "member",

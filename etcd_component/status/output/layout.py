@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import flatten
-from etcd_component.model.line_breaks import wrap
+from etcd_component.text.line_breaks import wrap
 
 
 @dataclass(frozen=True, slots=True)

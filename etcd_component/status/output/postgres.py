@@ -5,11 +5,11 @@ from dataclasses import replace
 from typing import Any
 
 from etcd_component.advice.remedy import NO_REMEDY
-from etcd_component.model.words import some_of
 from etcd_component.shared.patroni.scope import Scope, Server
 from etcd_component.status.output import table
 from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.results import PostgresReport, ScopeRow, StatusFinding
+from etcd_component.text.words import some_of
 
 _COLUMNS = ("scope", "leader", "timeline", "Patroni", "paused", "failsafe", "members")
 _MAX_ROWS, _MAX_FINDINGS = 6, 4

@@ -7,10 +7,10 @@ from collections.abc import Collection, Sequence
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.database_servers import IF_CUT_OFF, WITH_CONFIGURATION
 from etcd_component.advice.text import Text, join
-from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.types import ClusterPlan, MemberAction
 from etcd_component.shared.patroni.discovery import discovery_seconds
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
+from etcd_component.text.words import join_words, some_of
 
 _MOST = 8
 """The number of scopes that a message names. Further scopes are only counted."""

@@ -3,10 +3,10 @@
 from collections.abc import Iterable, Iterator, Mapping
 
 from etcd_component.model import Cluster, resource_names
-from etcd_component.model.words import join_words
 from etcd_component.plan.types import ClusterPlan, MemberAction, Mode, names_of
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state import run_results
+from etcd_component.text.words import join_words
 
 _Results = Mapping[str, Result]
 """The results of one step, by instance name."""

@@ -7,7 +7,6 @@ from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Edit, Manua
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.model import quorum
-from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import Trait
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import (
@@ -23,6 +22,7 @@ from etcd_component.status.findings.nodes.inspection import NOT_FINISHED
 from etcd_component.status.results import ClusterView, Observation, RemedyKind, Row, StatusFinding
 from etcd_component.status.triage.explained_by_fault import hide_by_missing_mounts
 from etcd_component.status.triage.symptoms import SEE_CAUSE
+from etcd_component.text.words import join_words
 
 _FOR_CAUSES = frozenset({Action.OPEN_PORT, Action.MEND_NETWORK, Action.SPEED_UP_DISK})
 

@@ -6,11 +6,11 @@ from etcd_component.advice import database_servers
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.diagnosis.rejections import NO_SUITE, NO_VERSION
 from etcd_component.shared.patroni.scope import Scope
+from etcd_component.text.words import join_words, some_of
 
 
 class UnprovenError(Exception):

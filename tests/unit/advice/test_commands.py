@@ -10,7 +10,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, aside, capitalise, change_in_both, either, join, render
 from etcd_component.cli import arguments
 from etcd_component.cli.command_table import COMMANDS
-from etcd_component.model.typed_arguments import TypedArguments
+from etcd_component.command_lines.typed_arguments import TypedArguments
 
 TYPED = TypedArguments("acme/test", asks_sudo=True)
 

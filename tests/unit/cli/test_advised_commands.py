@@ -18,9 +18,9 @@ from etcd_component.cli.commands import status
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.progress import Progress
 from etcd_component.cli.prompts import askpass
+from etcd_component.command_lines.message_protocol import Request
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.message_protocol import Request
 from etcd_component.resources.messages import display
 from etcd_component.shared.diagnosis.network_causes import CUT_OFF
 from etcd_component.ssh.client import WENT_AWAY

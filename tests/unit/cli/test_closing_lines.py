@@ -10,7 +10,7 @@ from etcd_component.advice.message import Message, Rank, ShownMessages
 from etcd_component.cli.engine.messages import Messages
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.progress import Progress
-from etcd_component.model.message_protocol import Request
+from etcd_component.command_lines.message_protocol import Request
 from etcd_component.plan.patroni import demotions
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.reporter import Reporter

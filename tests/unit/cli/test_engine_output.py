@@ -13,9 +13,9 @@ from etcd_component.cli.commands import backups
 from etcd_component.cli.engine import process, run
 from etcd_component.cli.engine.process import PulumiExit
 from etcd_component.cli.engine.report import ProgressReport
+from etcd_component.command_lines.message_protocol import encode
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.message_protocol import encode
 from etcd_component.state import backend
 from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.status.collect import signs_of_life

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.advice.message import MEMBER_DOWN, Message, Rank, ShownMessages
 from etcd_component.cli.engine.messages import Messages
-from etcd_component.model.message_protocol import decode, encode
+from etcd_component.command_lines.message_protocol import decode, encode
 
 DOWN = Message("etcd-2 is down", remedy="start it", code=MEMBER_DOWN, subjects=("etcd-2",))
 UNCHECKED = replace(DOWN, headline="a split brain is not ruled out", remedy="")

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 
-from etcd_component.model import tested_versions
+from etcd_component.toolchain import tested_versions
 
 ROOT = Path(__file__).parents[3]
 PACKAGES = tomllib.loads((ROOT / "uv.lock").read_text())["package"]

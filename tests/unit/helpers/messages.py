@@ -1,6 +1,6 @@
 """Let the program's messages pass as they do under `etcd-cluster`."""
 
-from etcd_component.model.message_protocol import Request
+from etcd_component.command_lines.message_protocol import Request
 
 
 def run_under_cli(monkeypatch, **request):

@@ -6,7 +6,7 @@ from pathlib import Path
 
 PACKAGE = Path(__file__).parents[3] / "etcd_component"
 LAYERS = (
-    ("advice", "model", "etcd_api", "manual"),
+    ("advice", "model", "etcd_api", "manual", "text", "command_lines", "toolchain"),
     ("shared", "debug_log"),
     ("agent", "guest", "ssh", "render", "remote_agent"),
     ("monitoring", "inventory", "state"),

@@ -12,8 +12,8 @@ from etcd_component.inventory.schema.declarations import readers
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import age_keys
 from etcd_component.model.errors import InvalidInventory, InvalidValue
-from etcd_component.model.text import decode
 from etcd_component.ssh.credentials.keys import parse_key, read_key
+from etcd_component.text.input_text import decode
 from tests.unit.conftest import PRIVATE_KEY
 
 READERS = {

@@ -23,7 +23,6 @@ from etcd_component.debug_log import children
 from etcd_component.inventory.values.age_keys import from_passphrase
 from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.text import decode
 from etcd_component.plan.settings import backup_first
 from etcd_component.remote_agent import calls, transcript
 from etcd_component.remote_agent.calls import Agent, CallError
@@ -35,6 +34,7 @@ from etcd_component.shared.backups.table import format_table
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.text.input_text import decode
 
 
 def show(

@@ -19,10 +19,10 @@ from etcd_component.cli.commands.init import archive, environment, state, transp
 from etcd_component.cli.commands.init.files import Blueprint
 from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.cli.stack import AGENT, Stack, check_flag
+from etcd_component.command_lines.stack_name import StackName
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model import releases
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.stack_name import StackName
 from etcd_component.state import backend
 
 

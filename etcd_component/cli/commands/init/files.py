@@ -16,13 +16,14 @@ from etcd_component.cli import installation, terminal
 from etcd_component.cli.commands.init import transport
 from etcd_component.cli.prompts import dialog
 from etcd_component.cli.stack import build_inventory
+from etcd_component.command_lines.stack_name import StackName
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.inventory import init_project
-from etcd_component.model import releases, tested_versions
+from etcd_component.model import releases
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import Transport
-from etcd_component.model.stack_name import StackName
 from etcd_component.ssh.workstation import paths
+from etcd_component.toolchain import tested_versions
 
 _EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
 """Reserved for documentation (RFC 5737), so no real machine has these addresses."""

@@ -14,13 +14,13 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import Login, resource_names
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import Transport
-from etcd_component.model.words import join_words
 from etcd_component.observe.connections import switched_logins
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.sudo import sudoers
 from etcd_component.ssh.workstation import paths
 from etcd_component.state import backend, integrity
 from etcd_component.state.switching import RecordedMachine, StateConversion
+from etcd_component.text.words import join_words
 
 _UNCHANGED = "No changes were made"
 

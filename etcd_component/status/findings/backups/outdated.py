@@ -5,7 +5,6 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.advice.text import change_in_both
-from etcd_component.model.words import join_words
 from etcd_component.shared.backups.backup import is_overdue, is_unverified
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.machine.node_services import BACKUP
@@ -14,6 +13,7 @@ from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.shared.values.times import format_age, is_ahead
 from etcd_component.status.findings.nodes.services import find_unmanaged_services
 from etcd_component.status.results import ClusterView, Row, StatusFinding
+from etcd_component.text.words import join_words
 
 BACKUP_OLD = FindingType(
     "backup-old",

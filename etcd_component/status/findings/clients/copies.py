@@ -5,12 +5,12 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.model.expiry import describe_expiry, expires_soon
-from etcd_component.model.words import some_of
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.access.former_files import OutdatedFiles
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.results import StatusFinding
+from etcd_component.text.words import some_of
 
 OUTDATED = FindingType(
     "copy-outdated",

@@ -4,13 +4,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from etcd_component.advice.remedy import Remedy
-from etcd_component.model.words import join_words
 from etcd_component.plan.delivery.reachability_problems import advise_on_failures, describe_failures
 from etcd_component.plan.delivery.verification import ServerObstacle
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.shared.protocol.delivery import Probe, ProbeFailure
 from etcd_component.status.findings.clients.view import ClientsView
 from etcd_component.status.results import ServerRow, StatusFinding
+from etcd_component.text.words import join_words
 
 UNREACHABLE = FindingType(
     "server-unreachable",

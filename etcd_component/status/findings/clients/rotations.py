@@ -4,11 +4,11 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
-from etcd_component.model.words import join_words
 from etcd_component.plan.delivery.verification import uncovered_scopes
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.status.findings.clients.view import ClientsView
 from etcd_component.status.results import StatusFinding
+from etcd_component.text.words import join_words
 
 UNFINISHED = FindingType(
     "handover-unfinished",

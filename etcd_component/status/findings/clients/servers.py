@@ -6,13 +6,13 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Client
 from etcd_component.model.expiry import describe_expiry, expires_soon
-from etcd_component.model.words import join_words, some_of
 from etcd_component.plan.delivery.verification import Reason, ServerObstacle
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.protocol.delivery import CERTIFICATE, PASSWORD, USER
 from etcd_component.status.findings.clients.reachability import is_cut_off_by_network
 from etcd_component.status.findings.clients.view import ClientsView
 from etcd_component.status.results import ServerRow, StatusFinding
+from etcd_component.text.words import join_words, some_of
 
 NO_ANSWER = FindingType(
     "server-no-answer",

@@ -7,13 +7,13 @@ from etcd_component.advice.remedy import UP, Action, Command, Edit, Manual, Reme
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import may_remove
 from etcd_component.model import quorum
-from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.members import sides
 from etcd_component.shared.members.sides import Side
 from etcd_component.shared.values.parsing import value_in
 from etcd_component.status.results import ClusterView, Report, Row, StatusFinding
+from etcd_component.text.words import join_words
 
 SPLIT_BRAIN = FindingType(
     "split-brain",

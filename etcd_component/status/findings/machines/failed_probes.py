@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
 from etcd_component.status.results import ClusterView, StatusFinding
+from etcd_component.text.words import join_words
 
 NOT_PROBED = FindingType(
     "not-probed",

@@ -4,11 +4,11 @@ import shlex
 from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_hand
-from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
 from etcd_component.shared.protocol.facts import HiddenData
 from etcd_component.shared.values.times import format_utc
 from etcd_component.status.results import ClusterView, Row, StatusFinding
+from etcd_component.text.words import join_words
 
 NOT_MOUNTED = FindingType(
     "not-mounted",

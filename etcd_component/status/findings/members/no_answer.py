@@ -4,10 +4,10 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy, by_hand
 from etcd_component.advice.text import change_in_both
-from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.ssh.diagnosis.failures import closed_port_advice
 from etcd_component.status.results import ClusterView, Row, StatusFinding
+from etcd_component.text.words import join_words
 
 NO_ANSWER = FindingType(
     "no-answer",

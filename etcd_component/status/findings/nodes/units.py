@@ -5,13 +5,13 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
-from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
 from etcd_component.shared.members.divergence import PROBLEM
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.findings.members.quorum_advice import advise_on_lost_quorum
 from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
 from etcd_component.status.results import Row, StatusFinding
+from etcd_component.text.words import NEW_ADDRESS
 
 UNIT_DOWN = FindingType(
     "unit-down",

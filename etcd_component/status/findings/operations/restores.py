@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import NO_REMEDY, UP, Command, Edit, EditKind, Remedy
-from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.findings.operations.unfinished import UNFINISHED
 from etcd_component.status.results import ClusterView, Observation, StatusFinding
+from etcd_component.text.words import join_words
 
 MISSED_RESTORE = FindingType(
     "missed-restore",

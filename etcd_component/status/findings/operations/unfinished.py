@@ -15,7 +15,6 @@ from etcd_component.advice.remedy import (
     by_hand,
 )
 from etcd_component.advice.text import Text, join
-from etcd_component.model.words import join_words
 from etcd_component.plan.destroy import erased_members
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.operations import table
@@ -24,6 +23,7 @@ from etcd_component.shared.operations.row import Outcome
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.findings.operations.edit_advice import find_correction
 from etcd_component.status.results import RUN_UPDATE, ClusterView, RemedyKind, Row, StatusFinding
+from etcd_component.text.words import join_words
 
 UNFINISHED = {
     operation: FindingType(

@@ -6,12 +6,12 @@ from etcd_component.advice.clients import FIXED_PATRONI
 from etcd_component.advice.database_servers import BEFORE_RESTART
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.model.words import some_of
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.shared.patroni import compatibility, learners
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import Row, StatusFinding
+from etcd_component.text.words import some_of
 
 TOO_OLD = FindingType(
     "patroni-too-old",

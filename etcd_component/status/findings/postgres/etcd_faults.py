@@ -4,11 +4,11 @@ from collections.abc import Iterator
 
 from etcd_component.advice.clients import VIP_MANAGER
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.model.words import join_words
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import StatusFinding
+from etcd_component.text.words import join_words
 
 DEMOTED = FindingType(
     "quorum-demoted",

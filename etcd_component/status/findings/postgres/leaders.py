@@ -8,12 +8,12 @@ from etcd_component.advice.clients import FIXED_PATRONI
 from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import lists_members_without_login
-from etcd_component.model.words import join_words, some_of
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import StatusFinding
+from etcd_component.text.words import join_words, some_of
 
 SILENT = FindingType(
     "scope-silent",

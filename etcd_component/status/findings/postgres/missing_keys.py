@@ -6,12 +6,12 @@ from etcd_component.advice import database_servers
 from etcd_component.advice.clients import FIXED_PATRONI
 from etcd_component.advice.remedy import NO_REMEDY, Action, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.model.words import some_of
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import StatusFinding
+from etcd_component.text.words import some_of
 
 UNREADABLE = FindingType(
     "scopes-unreadable", Section.POSTGRES, "Patroni's current keys could not be read."

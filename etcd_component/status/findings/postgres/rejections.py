@@ -6,7 +6,6 @@ from etcd_component.advice import database_servers
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import ROOT
-from etcd_component.model.words import some_of
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
 from etcd_component.shared.diagnosis.rejections import (
     HANDSHAKE,
@@ -20,6 +19,7 @@ from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres import leaders
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import StatusFinding
+from etcd_component.text.words import some_of
 
 LOGIN_REJECTED = FindingType(
     "patroni-login",

@@ -8,7 +8,8 @@ import yaml
 
 from etcd_component.cli import installation
 from etcd_component.cli.commands import migrate
-from etcd_component.model import releases, tested_versions
+from etcd_component.model import releases
+from etcd_component.toolchain import tested_versions
 from tests.unit.cli.stacks import run
 
 

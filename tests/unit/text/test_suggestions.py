@@ -5,7 +5,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from etcd_component.inventory.schema.parameters import PARAMETERS
-from etcd_component.model.suggestions import closest
+from etcd_component.text.suggestions import closest
 
 
 @pytest.mark.parametrize(

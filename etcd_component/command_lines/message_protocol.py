@@ -11,7 +11,7 @@ from dataclasses import asdict, dataclass
 from typing import Final
 
 from etcd_component.advice.message import Message, Rank
-from etcd_component.model.typed_arguments import TypedArguments
+from etcd_component.command_lines.typed_arguments import TypedArguments
 
 _VARIABLE: Final = "ETCD_CLUSTER_MESSAGES"
 _VARIABLE_UP_TO_0_8: Final = "ETCD_MARK_SUMMARIES"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.model.pulumi_command_line import PulumiCommandLine
+from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 
 
 def parse(line, **variables):

@@ -1,0 +1,1 @@
+"""Text for people and from people: lists of words, line breaks, suggestions, and pasted input."""
