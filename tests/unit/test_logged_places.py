@@ -24,6 +24,7 @@ WITHOUT_LOG = (
     *ON_NODES,
     *("advice/", "etcd_api/", "shared/"),  # They are packed into the agent.
     *("model/", "manual/", "plan/", "preview/", "render/"),  # They only compute.
+    *("command_lines/", "text/", "toolchain/"),
     *("inventory/checks/", "inventory/schema/", "inventory/values/", "state/values.py"),
     *("debug_log/", "cli/verbose.py", "cli/terminal.py", "cli/progress.py"),  # They print the log.
     "cli/prompts/askpass.py",  # It polls with a timeout.

@@ -44,19 +44,19 @@ def users(module, *names):
 
 
 def test_no_other_module_sends_a_program_along():
-    assert users("command_line", "loaded", "guest") == {THE_WAY}
+    assert users("command_line", "with_loader", "guest") == {THE_WAY}
     assert users("command_line", "script") == {THE_WAY, RELAY}
 
 
 def test_no_other_module_runs_the_installed_agent():
-    running = users("client", "run_once", "run_command", "session", "start_command")
+    running = users("client", "run_once", "run_command", "run_session", "start_command")
     assert running <= {THE_WAY, RELAY, *SHELL_COMMANDS}
     assert THE_WAY in running
     assert not running & (users("render", "NODE_PROGRAM") | users("paths", "PROGRAM"))
 
 
 def test_only_calls_and_commands_look_for_the_proof():
-    found = {each for each in users("command_line", "proves") if not each.startswith("state/")}
+    found = {each for each in users("command_line", "has_proof") if not each.startswith("state/")}
     assert found == {THE_WAY, "resources/steps/commands.py", "resources/engine/rerun_triggers.py"}
 
 

@@ -22,7 +22,7 @@ PACKAGE = Path(__file__).parents[2] / "etcd_component"
 
 
 def test_shared_rules_are_defined_once():
-    rules = ["quorum", "may_remove", "minor_of", "older", "prefix_end"]
+    rules = ["quorum", "may_remove", "minor_of", "is_older", "prefix_end"]
     source = "".join(file.read_text() for file in PACKAGE.rglob("*.py"))
     defined = re.findall(rf"^def _?({'|'.join(rules)})\(", source, re.MULTILINE)
     assert sorted(defined) == sorted(rules)

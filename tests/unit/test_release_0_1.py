@@ -83,7 +83,7 @@ def test_what_was_applied_is_known(previous, model):
     assert previous.result("etcd-2", "node").uninstall_removes == ("data", "software")
     assert previous.step("etcd-2", "node").inputs["triggers"] == ["10.10.10.11"]
     assert previous.result("etcd-2", "tls").revoked == ("app:1",)
-    assert previous.stashed("etcd-owner") == OWNER
+    assert previous.stash_value("etcd-owner") == OWNER
     assert ca_rotation.signer_label(model) in record_of(previous).pki.signing
     assert not plan_of(previous, model).access.has_changes
     assert plan_of(previous, model).access.restricted_users == ()
@@ -93,7 +93,7 @@ def test_what_was_applied_is_known(previous, model):
 def test_passwords_stay_and_stay_secret(previous):
     for name in ("etcd-root-password-2", "etcd-password-reader-1", "monitor-password"):
         assert f"of {name}" in str(previous.output(resource_types.STASH, name, "output"))
-        assert f"of {name}" not in str(previous.stashed(name))
+        assert f"of {name}" not in str(previous.stash_value(name))
 
 
 def test_certificates_have_the_request_that_the_program_makes(previous, model):

@@ -149,7 +149,7 @@ def test_node_files_and_manifest_are_read(node, previous, stored):
     assert (instance.name, state.has_joined) == ("etcd-1", True)
     assert len(instance.known_peers()) == len(stored["inventory"]["etcd"]["hosts"]) - 1
     assert not state.under_way
-    assert claim_file.read(node.paths).owner == previous.stashed("etcd-owner")
+    assert claim_file.read(node.paths).owner == previous.stash_value("etcd-owner")
     assert DefragSettings.load(node.paths).rule.min_free_percent == 50
     assert DefragRecord.load(node.paths).checked > 0
     manifest = next(

@@ -216,7 +216,7 @@ def _mappings(value_names: tuple[str, ...], colours: Colours | None = None) -> l
         return []
     options = {
         str(value): {"text": name, "index": value}
-        | ({"color": colours.of(value)} if colours else {})
+        | ({"color": colours.for_value(value)} if colours else {})
         for value, name in enumerate(value_names)
     }
     return [{"type": "value", "options": options}]

@@ -24,7 +24,7 @@ _REDELIVER = Text(
 
 @dataclass(frozen=True, slots=True)
 class ClientCommands:
-    """The stack and cluster that advice passes to commands such as `etcd-cluster client`."""
+    """The stack and cluster that advice passes to the commands for clients."""
 
     stack: str = ""
     """The stack's name. If it is empty, the command uses the selected stack."""

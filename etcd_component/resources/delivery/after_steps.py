@@ -103,7 +103,7 @@ class Deliveries:
             return declared
 
         def choose(known: Sequence[Any]) -> str:
-            rotation = known[1].of(user)
+            rotation = known[1].for_client(user)
             return str(rotation.passwords[0] if rotation and rotation.passwords else known[0])
 
         return pulumi.Output.all(declared, self.left).apply(choose)

@@ -6,14 +6,14 @@ from collections import defaultdict
 from functools import cached_property
 
 _MAKERS = {"Text", "Coded", "Remedy", "by_hand", "aside", "either", "parameter", "join", "mention"}
-_RENDERERS = {"render", "rendered", "flatten"}
+_RENDERERS = {"render", "render_for_reader", "map_texts", "flatten"}
 _MESSAGE_FIELDS = {"problem", "fix"}
 """Of errors and findings."""
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _PASS_ON = {"str", "sorted", "list", "tuple", "filter", "next", "fromkeys"}
-_PASS_ON |= {"join_words", "agreeing", "sentence", "change_in_both", "hint"}
+_PASS_ON |= {"join_words", "inflect", "sentence", "change_in_both", "hint"}
 """Functions whose result has the terms of their arguments."""
-_KEEP_COMMANDS = {*_MAKERS, "Manual", "capitalised", "render", "render_for_arguments"}
+_KEEP_COMMANDS = {*_MAKERS, "Manual", "capitalise", "render", "render_for_arguments"}
 _COMMAND_FIELD = re.compile(r"\{(pulumi|etcd-cluster):")
 _OF_A_STACK = re.compile(r"pulumi |etcd-cluster |\.line|commands\.")
 _OUR_ERRORS = re.compile(r"(Reported|Pulumi|Call|Inspection|Ssh|Run)Error|InvalidInventory")
@@ -149,7 +149,7 @@ class CommandFlow(Flow):
             case ast.Call(ast.Name(name), values, keywords) if name in _KEEP_COMMANDS:
                 for value in (*values, *(each.value for each in keywords)):
                     yield from self._sources(value, module, scope)
-            case ast.Call(ast.Attribute(first, "otherwise" | "as_partial"), values):
+            case ast.Call(ast.Attribute(first, "with_alternatives" | "as_partial"), values):
                 for value in (first, *values):
                     yield from self._sources(value, module, scope)
             case ast.Attribute(attr=name) if name in _MESSAGE_FIELDS:

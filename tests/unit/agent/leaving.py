@@ -49,7 +49,7 @@ def leave_without(
     calls: list[str] = []
     session: Any = SimpleNamespace(choose=calls.extend, client=Others(lists))
     for name, result in {
-        "Session": SimpleNamespace(of=lambda _: session),
+        "Session": SimpleNamespace(from_run=lambda _: session),
         "_remove_self": lambda *_: None,
         "_stop": lambda _: calls.append("stop"),
     }.items():

@@ -245,7 +245,7 @@ def test_a_review_runs_every_stage(monkeypatch):
     later = {
         ast.unparse(argument)
         for node in walk(sources()["resources/review/phases.py"])
-        if called(node) in {"checked", "_check"}
+        if called(node) in {"run_stages", "_check"}
         for argument in node.args
     }
     assert [*CHECKS] == [*CheckStage]
@@ -256,12 +256,12 @@ def test_the_machines_are_asked_just_before_the_stage_that_judges_them(monkeypat
     done = performed(monkeypatch, is_preview=False, has_machines=True)
     before = {stage: done[done.index(stage) - 1] for stage in OBSERVED_BEFORE if stage in done}
     assert before == {
-        CheckStage.MACHINES: "asked",
-        CheckStage.ABSENT: "absent_machines",
-        CheckStage.UNDO_DESTROY: "leaving_members",
-        CheckStage.CONNECTIONS: "connections",
-        CheckStage.OBSERVED: "other_etcd",
-        CheckStage.STORED_LOGINS: "patroni_logins",
+        CheckStage.MACHINES: "query_changed",
+        CheckStage.ABSENT: "mark_absent_machines",
+        CheckStage.UNDO_DESTROY: "try_leaving_logins",
+        CheckStage.CONNECTIONS: "try_connections",
+        CheckStage.OBSERVED: "find_other_etcd",
+        CheckStage.STORED_LOGINS: "try_patroni_logins",
         CheckStage.CORRECTED_LOGINS: "correct_logins",
     }
     assert done[-3:] == ["correct_logins", CheckStage.CORRECTED_LOGINS, CheckStage.ADVICE]

@@ -57,7 +57,7 @@ def test_a_stage_is_run_and_its_functions_have_the_same_parameters(stage):
         ast.unparse(argument)
         for tree in trees("status/").values()
         for node in walk(tree)
-        if called(node) in {"find", "_find"}
+        if called(node) in {"find", "_run_stage"}
         for argument in node.args
     }
     assert str(stage) in run
