@@ -34,7 +34,7 @@ def no_scratch_in_run(monkeypatch, tmp_path_factory):
 @pytest.fixture(autouse=True)
 def no_links(monkeypatch):
     """The addresses of fake members must not be dialled. Returns the real functions."""
-    real = SimpleNamespace(links_to=network.probe_links, is_rejected=client._is_rejected)
+    real = SimpleNamespace(probe_links=network.probe_links, is_rejected=client._is_rejected)
     monkeypatch.setattr(network, "probe_links", lambda *_: ())
     monkeypatch.setattr(client, "_is_rejected", lambda _: False)
     return real

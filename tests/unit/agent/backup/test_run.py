@@ -110,7 +110,7 @@ def test_timer_counts_no_failure_while_an_update_has_stopped_the_member(
     with pytest.raises(Refusal, match="gives no snapshot") if failures else nullcontext():
         member.run(scheduled=scheduled)
     assert member.record.failures == failures
-    assert bool(member.record.of("one").error) == bool(failures)
+    assert bool(member.record.for_target("one").error) == bool(failures)
 
 
 def test_broken_target_is_reported_while_an_update_has_stopped_the_member(member, monkeypatch):
@@ -122,7 +122,7 @@ def test_broken_target_is_reported_while_an_update_has_stopped_the_member(member
     monkeypatch.setattr(member, "call", refuse_connection)
     with pytest.raises(Refusal, match="access denied"):
         member.run()
-    assert "access denied" in member.record.of("two").error
+    assert "access denied" in member.record.for_target("two").error
 
 
 def test_scheduled_backup_waits_until_due_but_manual_one_does_not(member: Member) -> None:

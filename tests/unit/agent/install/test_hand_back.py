@@ -49,7 +49,7 @@ def test_destroy_does_not_hand_back_after_the_adoption_has_finished(adopted):
 
 
 def test_member_that_has_not_switched_is_not_restarted(adopted, etcd):
-    markers.note_adoption(adopted.paths, etcd.state.adoption.at(CLAIMED))
+    markers.note_adoption(adopted.paths, etcd.state.adoption.with_stage(CLAIMED))
     etcd.running = {FORMER}
     adopted.changes_nothing("guard --remove")
 
@@ -155,7 +155,7 @@ def test_destroy_does_not_repeat_the_hand_back_that_it_has_waited_for(adopted, e
 
 
 def test_hand_back_that_needs_no_more_restart_is_finished_on_a_full_disk(adopted, etcd):
-    markers.note_adoption(adopted.paths, etcd.state.adoption.at(RETURNING))
+    markers.note_adoption(adopted.paths, etcd.state.adoption.with_stage(RETURNING))
     etcd.running, adopted.free_mib = {FORMER}, 1
     adopted.run(HAND_BACK)
     assert etcd.changes == []
@@ -243,7 +243,7 @@ def test_former_owner_gets_the_directory_after_a_crash_that_has_lost_the_record(
 
 
 def test_failed_hand_back_does_not_finish_an_interrupted_switch(adopted, etcd):
-    markers.note_adoption(adopted.paths, etcd.state.adoption.at(SWITCHING))
+    markers.note_adoption(adopted.paths, etcd.state.adoption.with_stage(SWITCHING))
     etcd.crashing.add(FORMER)
     with pytest.raises(Refusal, match="It stays under that unit"):
         adopted.run(HAND_BACK)
@@ -261,7 +261,7 @@ def test_failed_hand_back_leaves_pigstys_files_as_they_were(adopted, etcd, were_
 
 
 def test_unit_that_has_replaced_ours_is_not_disabled(adopted, etcd):
-    markers.note_adoption(adopted.paths, etcd.state.adoption.at(RETURNING))
+    markers.note_adoption(adopted.paths, etcd.state.adoption.with_stage(RETURNING))
     adopted.write(adopted.paths.unit_file, THEIR_UNIT)
     etcd.running = {FORMER}
     adopted.run(HAND_BACK)

@@ -220,7 +220,7 @@ def test_a_backup_keeps_an_interim_user_only_for_an_open_rotation(node, etcd, mo
     monkeypatch.setattr(prepare.logins.accounts, "users", lambda _: ["pg", "pg+interim-1"])
     monkeypatch.setattr(prepare.root, "open_session", session := MagicMock())
     node.run(FROM_FILE, SECRETS)
-    calls = [each.args[:2] for each in session().__enter__().settle.call_args_list]
+    calls = [each.args[:2] for each in session().__enter__().call_with_retries.call_args_list]
     assert calls == [("auth/user/delete", {"name": "pg+interim-1"})] * (held != "pg")
 
 

@@ -142,7 +142,7 @@ def test_the_first_update_of_a_released_state_records_what_it_replaces(release):
     ]
     assert files.endpoints == (tuple(sorted(previous.endpoints)),)
     (certificate,) = files.certificates
-    assert certificate.serial == previous.pki.issued(name).current
+    assert certificate.serial == previous.pki.issued_to(name).current
     assert certificate.issuer
 
 

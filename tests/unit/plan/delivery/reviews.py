@@ -70,7 +70,7 @@ def rotation(before, after, *scopes, second=None, others=(), has_begun=False):
     plan.pki.trust.pems.update({each: CAS[each].pem for each in plan.pki.trust.pems})
     for each in plan.cluster.instances:
         step = after if has_begun and each.seq == 1 else before
-        plan.previous.of(each.name).pki.update(
+        plan.previous.instance(each.name).pki.update(
             {
                 "server.crt": CAS[step.get("ca_signing", 2)].issue_member(each)[0],
                 "ca.crt": "".join(CAS[number].pem for number in step["ca_trusted"]),

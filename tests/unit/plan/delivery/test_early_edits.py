@@ -160,7 +160,7 @@ def test_a_hold_does_not_protect_a_certificate_without_a_successor():
     pki = review(hosted()).clusters[0].previous.pki
     (pem,) = (each.pem for name, each in pki.certificates.items() if name.endswith(":pg"))
     second = running(settings=replace(GOOD, certificate=pem))
-    stack = review(hosted(revoked=(pki.issued("pg").current,)), second=second)
+    stack = review(hosted(revoked=(pki.issued_to("pg").current,)), second=second)
     assert "raise the cert_generation of pg" in refusal(stack)
 
 

@@ -60,7 +60,7 @@ def test_only_clients_of_patroni_with_hosts_deliver_to_a_scope():
 
 def test_the_certificate_of_a_removed_client_is_revoked_at_once():
     plan = plan_for(used(clients=()))
-    assert coverage.serials_revoked_at_once(plan) == {plan.previous.pki.issued("pg").current: "pg"}
+    assert coverage.serials_revoked_at_once(plan) == {plan.previous.pki.issued_to("pg").current: "pg"}
 
 
 def test_the_end_of_a_login_needs_a_look_only_at_servers_of_patroni():
@@ -110,13 +110,13 @@ def test_the_removal_of_a_ca_concerns_every_client_but_a_new_one_of_another_prog
 
 def test_an_expired_ca_that_a_member_still_has_does_not_hide_that_the_removal_has_begun():
     (plan,) = rotation(SIGNED, REMOVED, has_begun=True).clusters
-    plan.previous.of("etcd-1").pki["ca.crt"] += EXPIRED["ca_cert"]
+    plan.previous.instance("etcd-1").pki["ca.crt"] += EXPIRED["ca_cert"]
     assert invalidations.find_all(plan)[0].has_begun
 
 
 def test_a_revocation_concerns_the_holder_or_else_patroni():
     both = HOSTED, APP
-    serial = plan_for(hosted(APP), clients=both).previous.pki.issued("app").current
+    serial = plan_for(hosted(APP), clients=both).previous.pki.issued_to("app").current
     assert suspects(hosted(APP, revoked=(serial,)), clients=both) == ["app"]
     assert suspects(hosted(APP, **REVOKED), clients=both) == ["pg"]
 
@@ -125,7 +125,7 @@ def test_a_revocation_that_one_member_has_is_not_refused():
     plan = plan_for(hosted(**REVOKED))
     (found,) = invalidations.find_all(plan)
     assert (found.has_begun, found.first_step) == (False, "")
-    done = plan_for(hosted(**REVOKED), **REVOKED).previous.of("etcd-1")
+    done = plan_for(hosted(**REVOKED), **REVOKED).previous.instance("etcd-1")
     previous = replace(plan.previous, instances={**plan.previous.instances, "etcd-1": done})
     assert invalidations.find_all(replace(plan, previous=previous))[0].has_begun
 
@@ -161,7 +161,7 @@ def test_unreadable_keys_ask_for_a_delivery_only_if_a_certificate_is_missing():
         return refusal(having_seen(review(hosted(revoked=(serial,))), patroni={}))
 
     assert "leave this edit out" in unread("1f")
-    assert "cert_generation of pg" in unread(plan_for(hosted()).previous.pki.issued("pg").current)
+    assert "cert_generation of pg" in unread(plan_for(hosted()).previous.pki.issued_to("pg").current)
 
 
 def test_the_refusal_names_a_recovery_that_it_holds_up():

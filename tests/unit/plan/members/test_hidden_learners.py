@@ -59,7 +59,7 @@ def test_only_a_learner_beside_a_client_of_kind_patroni_is_hidden():
 
 def test_the_record_has_the_url_at_which_a_hidden_learner_serves():
     plan = plan_of(hidden(), with_learner())
-    assert plan.previous.of("etcd-4").client_url == REAL
+    assert plan.previous.instance("etcd-4").client_url == REAL
     assert not plan.restarting
     assert not sentences(plan)
 

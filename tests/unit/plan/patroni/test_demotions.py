@@ -221,7 +221,7 @@ def test_a_client_whose_first_update_was_interrupted_can_be_renamed(earlier, del
     for point in ("after etcd-user-a", "after etcd-declared"):
         stack = planned(first, renamed, previous=states[point])
         assert verdict(stack) == HARMLESS, (point, said(stack))
-        rotation = stack.clusters[0].delivery.rotations.of("a")
+        rotation = stack.clusters[0].delivery.rotations.for_client("a")
         assert (rotation.hold.users, rotation.hold.roles) == (("a",), ("a",))
         assert (rotation.kind, rotation.successors) == ("patroni", ("b",))
 

@@ -73,7 +73,7 @@ def test_installed_certificates_show_who_changes_signer_or_names(settings, issue
     plan.pki.trust.pems.update({number: ca.pem for number, ca in cas.items()})
     for each, issuer in zip(plan.cluster.instances, issuers, strict=True):
         pem, _ = cas[issuer].issue_member(replace(each, cert_names=names))
-        plan.previous.of(each.name).pki["server.crt"] = pem
+        plan.previous.instance(each.name).pki["server.crt"] = pem
     assert trust_change.build_plan(plan).at_install == pending
 
 

@@ -209,7 +209,7 @@ def test_a_member_that_fails_keeps_the_rotation_open(failing):
     world.failing = {failing}
     done = world.update(PASSWORD, password="new")
     assert "etcd-1: no answer" in warned(done)
-    assert done.left.of("main").passwords == (world.users["main"],)
+    assert done.left.for_client("main").passwords == (world.users["main"],)
     world.failing = set()
     assert_finished(world, world.update(*done.left.unfinished, password="new"), "main", "new")
 

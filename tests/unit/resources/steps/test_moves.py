@@ -156,7 +156,7 @@ def test_a_learner_can_return_from_half_a_change_of_its_peer_url(edit):
 def test_the_data_must_be_at_the_new_address(before, output, problem, error):
     plan = stack_plan_of(before, moved())
     (asked,) = machines.list_to_ask(plan)
-    owner = before.stashed("etcd-owner")
+    owner = before.stash_value("etcd-owner")
     answer = Answer(asked.node.login, f"cluster=etcd\n{output}\n".format(owner=owner), problem)
     found = run_stages(having_seen(plan, machines={asked: answer}), CheckStage.MACHINES)
     errors = "".join(map(str, found.refusals))
