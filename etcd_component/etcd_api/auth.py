@@ -6,10 +6,10 @@ NO_END = b"\0"
 """The end of a range without an upper limit."""
 
 CERT_SUFFIX = "+cert"
-"""The suffix of each user that logs in by certificate, and of its common name.
+"""The suffix of the etcd user, and of the common name, of a login by certificate.
 
-No declared name has a `+`. So a certificate never becomes the login of a user with a password, even
-if its client changes to a password, or is removed and its name is used again.
+Names in the configuration cannot contain a `+`. So an old certificate never logs in as a user that
+has a password, even if its client switches to a password, or is removed and its name is reused.
 """
 
 

@@ -1,7 +1,7 @@
 """Log lines for the start and the end of a call, such as a request to etcd.
 
-The agent and the guest keep no log, and importing `logging` would slow their start. So calls are
-only logged if `logging` is already imported; otherwise there can be no handler.
+The programs that run on remote machines keep no log, and importing `logging` would slow their
+start. So calls are only logged if `logging` is already imported; otherwise there can be no handler.
 """
 
 from __future__ import annotations

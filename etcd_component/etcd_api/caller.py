@@ -1,4 +1,4 @@
-"""A caller sends requests with one login, and can send many of them in one round trip."""
+"""Sending requests to etcd with one login token, singly or many in one round trip."""
 
 from __future__ import annotations
 

@@ -68,8 +68,9 @@ def dial(
 ) -> socket.socket:
     """Open a TCP connection to the first address of a host that accepts one. Raises Unreachable.
 
-    Raises ConnectionRefused only if every address refuses: a host that is down or behind a firewall
-    must not count as one where etcd is not running. `options` are arguments for `setsockopt`.
+    Raises ConnectionRefused only if every address refuses. Callers take that error to mean that
+    etcd is not running, which is not known of a host that is down or behind a firewall. `options`
+    are arguments for `setsockopt`.
     """
     try:
         addresses = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
@@ -285,7 +286,7 @@ def read_body(response: http.client.HTTPResponse) -> bytes:
 
 
 def _host_and_port(url: str) -> tuple[str, int]:
-    """Split a URL. Raises Unreachable if it is invalid, since configurations are edited by hand."""
+    """Return a URL's host and port. Raises Unreachable if it is invalid, as after a manual edit."""
     try:
         parts = urlsplit(url)
         host, port = parts.hostname or "", parts.port or http.client.HTTPS_PORT

@@ -1,4 +1,4 @@
-"""The client URL with which a learner hides from Patroni.
+"""Hiding a learner from Patroni, by advertising a client URL that Patroni ignores.
 
 Patroni takes every client URL in etcd's member list, also that of a learner. A learner of etcd 3.6
 or later refuses Patroni's login with an error after which Patroni does not try another member, so

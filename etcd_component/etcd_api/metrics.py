@@ -1,4 +1,4 @@
-"""Values in the text of `/metrics`."""
+"""Parsing values from the Prometheus text that etcd serves at `/metrics`."""
 
 from __future__ import annotations
 

@@ -10,10 +10,11 @@ from typing import NamedTuple
 
 
 class Minor(NamedTuple):
-    """What differs between minor versions. No field has a default, so each must be looked up.
+    """What differs between minor versions.
 
-    The keys of each version's configuration file, which no node needs, are in
-    `data/options/NAME.json`.
+    No field has a default, so the author of a new record must look up every value. The valid keys
+    of each version's configuration file are not here but in `data/options/NAME.json`, because no
+    node needs them.
     """
 
     name: str
@@ -23,14 +24,15 @@ class Minor(NamedTuple):
     None only in the oldest record.
     """
     tested_release: str
-    """The release that the lab builds from `dev/lab/etcd`."""
+    """The release that the integration tests build from `dev/lab/etcd`."""
     refused_before: dict[str, str]
     """The minimum releases in ascending order, each with the reason why older ones are refused."""
     adoptable_from: str
-    """The first release with `/readyz`, by which the gate checks the members that keep running.
+    """The oldest release whose running clusters can be adopted: the first with `/readyz`.
 
-    This limit also keeps a rollback from reaching a release before 3.5.7. According to etcd's
-    changelog, a crash can leave members of those with different data, or unable to start.
+    Before a member restarts, the health check queries that endpoint on the other members. This
+    limit also keeps a rollback from reaching a release before 3.5.7. According to etcd's changelog,
+    a crash can leave members of such releases with different data, or unable to start.
 
     Source: https://github.com/etcd-io/etcd/pull/17039
     """
