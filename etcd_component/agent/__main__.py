@@ -16,8 +16,8 @@ def main() -> int:
 
         serve_metrics.serve(sys.argv[3])
         return 0
-    # The frame enables the garbage collector again after it has imported the command. The import is
-    # an eighth faster without the collector.
+    # Imports are an eighth faster without the garbage collector. `runtime.frame` enables it again
+    # after importing the command's module.
     gc.disable()
     # Collect rarely, since more modules are loaded later, and skip the collection at exit.
     gc.set_threshold(20_000)

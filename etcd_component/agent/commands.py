@@ -1,4 +1,8 @@
-"""The commands of `etcd-node`."""
+"""The table of `etcd-node`'s commands, with the module, options, locks and time limit of each.
+
+A machine is claimed once the command `claim` has recorded which Pulumi stack and which instance it
+belongs to. Most commands run only on a claimed machine.
+"""
 
 from __future__ import annotations
 

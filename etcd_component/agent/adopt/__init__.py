@@ -1,4 +1,5 @@
-"""Reading an etcd that runs already, so that its cluster can be adopted. Changes nothing.
+"""Inspecting an etcd that already runs, so that a stack can take over (adopt) its cluster.
 
-`plan/adoption/__init__.py` lists the steps of an adoption, and the way back from each.
+Nothing is changed here. `plan/adoption/__init__.py` lists the steps of an adoption, and how to undo
+each.
 """

@@ -38,7 +38,11 @@ _LOOPBACK = {"0.0.0.0": "127.0.0.1", "::": "127.0.0.1"}  # noqa: S104
 
 
 def query(found: Found, request: InspectionRequest) -> Found:
-    """Return the member with what its API reports. `unhealthy` says why that is incomplete."""
+    """Return `found` with the versions, members, health and users that its API reports.
+
+    If the member does not answer or fails its health check, the field `unhealthy` has the reason,
+    and the remaining queries are skipped.
+    """
     with contextlib.ExitStack() as stack:
         try:
             peer = stack.enter_context(contextlib.closing(connect(found, found.peer)))
@@ -145,7 +149,8 @@ def _read_access(found: Found, client: Connection, request: InspectionRequest) -
         access = replace(access, login=ACCEPTED, root_password=password if request.reveal else "")
         return _with_users_and_roles(access, client, token)
     except ApiError as error:
-        # The gateway returns this error if etcd takes the common names of certificates as logins.
+        # The gateway returns this error if etcd takes the common names of certificates as logins,
+        # which shows that authentication is enabled.
         if "CommonName of client" in str(error):
             return Access(enabled=True)
         return replace(access, problem=str(error))
@@ -180,11 +185,11 @@ def _with_users_and_roles(access: Access, client: Connection, token: str) -> Acc
 
 
 def _complete_without_root(found: Found, access: Access, client: Connection) -> Access:
-    """Add the users and roles of a member of etcd-node if root could not list them.
+    """Add the users and roles from the database file, if root could not list them.
 
-    They are read from the database file instead. The result also says whether the user of the
-    backup or defragmentation timer can act as root. An adoption needs both if root's password is
-    lost.
+    This applies only to a member that etcd-node has installed. The result also says whether the
+    etcd user of the scheduled backups or defragmentations can act as root. An adoption needs both
+    facts if root's password is lost.
     """
     if found.installed is None or not access.enabled or access.is_listed:
         return access

@@ -1,4 +1,4 @@
-"""A connection to the client port of any etcd on this machine: without TLS, or in a container."""
+"""A connection to the client port of any local etcd, even without TLS or in a container."""
 
 from __future__ import annotations
 
@@ -93,7 +93,8 @@ def connect(found: Found) -> ClientPort:
     url, (address, port) = urls[0], bind_address(urls[0])
     if address in EVERYWHERE:
         url = f"{urlsplit(url).scheme}://127.0.0.1:{port}"
-    # The server is a process of this machine, and may have signed its own certificate.
+    # Do not verify the server's certificate: the server is a process of this machine, and its
+    # certificate may be self-signed.
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     if url.startswith("https://") and found.client.ca:

@@ -1,4 +1,4 @@
-"""Command `contents`: Patroni's scopes in the etcds here, and the ports and names in use."""
+"""Command `contents`: print Patroni's scopes in the local etcds, and the ports and names in use."""
 
 from __future__ import annotations
 
@@ -93,7 +93,8 @@ def _find_own_address(found: Found) -> str:
 
 
 def _taken_ports(running: Sequence[Found]) -> tuple[int, ...]:
-    # A port that is forwarded to a container need not have a listener.
+    # Count configured ports too, because a port that is forwarded to a container may have no
+    # listener on this machine.
     taken = {endpoint(url)[1] for found in running for url in found.client.urls + found.peer.urls}
     for claim in filter(None, (claim_file.read(Paths(cluster)) for cluster in clusters())):
         taken |= {claim.client_port, claim.peer_port}

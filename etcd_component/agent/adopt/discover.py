@@ -44,7 +44,7 @@ def run(run: Run) -> None:
 
 
 def _final_snapshots() -> list[str]:
-    """Return the file names of final snapshots, which show that a destroy erased a member."""
+    """Return the file names of the snapshots that a destroy left when it erased a member."""
     if mounts.find_missing(FINAL_SNAPSHOTS, seconds=mounts.BRIEF):
         return []
     return sorted(file.name for file in FINAL_SNAPSHOTS.glob("*.db"))
@@ -124,10 +124,10 @@ def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
 
 
 def _original_of_copy(found: Found) -> Path | None:
-    """Return the configuration file of a member of ours that runs with a changed copy of it.
+    """Return the real configuration file if etcd-node runs this member with a modified copy.
 
-    A member runs with a copy after a move, when the copy is an unnamed file, and while root's
-    password is reset.
+    That happens after the member's address has changed (the copy is then an unnamed file), and
+    while root's password is reset. Return None for any other process.
     """
     arguments = processes.arguments(found.pid)
     has_moved = any(word.startswith("--config-file=/proc/self/fd/") for word in arguments)

@@ -1,4 +1,4 @@
-"""What etcd-node has recorded about a member that runs from its files."""
+"""Reading the owner and the settings that etcd-node has recorded for a member it installed."""
 
 from __future__ import annotations
 

@@ -30,7 +30,7 @@ _MALFORMED = (KeyError, TypeError, ValueError, AttributeError)
 
 
 def read(store: ClusterKeys, port: ClientPort, passwords: Sequence[str]) -> ClusterKeys:
-    """Return `store` with the members and keys. Its `error` says why they are incomplete."""
+    """Return `store` with the members and keys added. If some are missing, `error` says why."""
     try:
         version = str(port.request_json("/version").get("etcdserver"))
     except ApiError as error:

@@ -1,4 +1,4 @@
-"""Encryption with age, for recipients whose private keys are never on a node."""
+"""Encrypting backups with the program `age`. Nodes have only the recipients' public keys."""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
-"""`--local`: a further backup on this voter's own disk, in case the first voter's machine is lost.
+"""The option `--local`: an additional backup on this voter's own disk.
 
-Nodes have no logins for each other, so each one takes its own snapshot.
+The regular backup may be stored only on the machine of the voter that took it, and would be lost
+with that machine. Nodes cannot log in to each other to copy it, so each takes its own snapshot.
 """
 
 from __future__ import annotations

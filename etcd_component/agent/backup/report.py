@@ -1,4 +1,4 @@
-"""The last backups as this machine remembers them: for status, facts and metrics."""
+"""Reporting this machine's record of its backups, as status lines, JSON facts and metrics."""
 
 from __future__ import annotations
 
@@ -114,7 +114,7 @@ def add_metrics(exposition: Exposition, paths: Paths) -> None:
     known = _read(paths)
     if known is None:
         if has_unreadable_settings(paths):
-            # Without any series, no alert would fire.
+            # Report a failed target, because no alert would fire if the series were missing.
             exposition.head("backup_target_up")
             exposition.sample("backup_target_up", 0, target="unknown")
         return

@@ -1,4 +1,7 @@
-"""`backup`: take a snapshot of this member, and store it in every target that needs one."""
+"""Command `backup`: take a snapshot of this member, and store it in every target that needs one.
+
+A target is a configured place for backups, such as a directory or an S3 bucket.
+"""
 
 from __future__ import annotations
 
@@ -83,7 +86,7 @@ def run(run: Run[BackupOptions]) -> None:
 
 
 def before_change(run: Run[BackupFirstOptions]) -> None:
-    """Take a backup before an edit that is hard to undo, if the cluster has backups.
+    """Take a backup before an update that is hard to undo, if the cluster has backups.
 
     Raises Refusal if no target got the backup, except with --local.
     """
@@ -120,7 +123,7 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
 def _take_local(
     run: Run, instance: Instance, *, before_edit: bool = False
 ) -> tuple[bool, list[str]]:
-    """Back up to the targets on this machine's disks. The result is that of `BackupJob.execute`."""
+    """Back up to this machine's own disks. Return whether a backup was stored, and the errors."""
     paths = instance.paths
     try:
         settings = local_copy.restrict_targets(BackupSettings.load(paths))
@@ -137,7 +140,10 @@ def _take_local(
 
 
 def _take_required(run: Run, instance: Instance, client: EtcdClient) -> None:
-    """Take the first voter's backup before an edit. Raises Refusal if no target got it."""
+    """Take the backup without which the update must not go on.
+
+    Raises Refusal if no target got the backup. It is skipped if etcd is stopped or has no leader.
+    """
     if not _serves(instance, client):
         if _may_have_leader(instance):
             refuse(
@@ -178,7 +184,7 @@ class SnapshotOrigin:
 def receive_snapshot(
     waits: Waits, client: EtcdClient, member: Instance | Member, token: str, snapshot: Path
 ) -> SnapshotOrigin:
-    """Save the snapshot of a member. Raises ApiError, Refusal."""
+    """Save a member's snapshot to a file, and return its origin. Raises ApiError, Refusal."""
     members = client.members(member.peer_url)
     defrag_wait.await_defragmentation(client, members, waits.busy)
     connection = client.connection(member.client_url)
@@ -205,11 +211,14 @@ def _may_have_leader(instance: Instance) -> bool:
 
 
 class BackupJob:
-    """The backup of one run. With `save_replaced`, it saves the data that a restore replaces.
+    """One run that takes a snapshot, and stores, verifies and prunes backups in the targets.
 
-    Such a backup, and one with `before_edit`, may use the disk space that is reserved for etcd's
-    growth. Otherwise a tight disk would block every update: the backup comes first, so the update
-    could not lower the retention to make room.
+    `save_replaced` is given before a restore: it writes the snapshot of the data that the restore
+    will replace. `before_edit` marks the backup before an update.
+
+    Both kinds of backup may use the disk space that is reserved for etcd's growth. Otherwise a
+    tight disk would block every update: the backup comes first, so the update could not lower the
+    retention to make room.
     """
 
     def __init__(
@@ -271,8 +280,8 @@ class BackupJob:
         elif due or not any(target.error for target in record.targets.values()):
             record.failures = 0
         try:
-            # The backup service or the node may have been uninstalled meanwhile, which does not
-            # wait for a backup on request. Do not write the record again then.
+            # An uninstall does not wait for a manual backup, so the backup service or the whole
+            # instance may be gone by now. In that case, do not create the record file again.
             if self._before_restore or instance.paths.backup_settings.exists():
                 record.save(instance.paths.backup_record)
         except (Refusal, OSError) as error:
@@ -295,7 +304,8 @@ class BackupJob:
         Pruning normally follows a successful backup, so it would never free a full target.
         """
         for target in targets:
-            # Always prune a directory: that is cheap, and a full disk cannot record its failure.
+            # Always prune a directory target. That is cheap, and on a full disk the last run may
+            # have been unable to record its failure.
             may_be_full = self._record.failures or target.name in self._settings.directories
             if may_be_full and self._may_prune(target):
                 target.prune_first(self._settings.keep)
@@ -365,7 +375,10 @@ class BackupJob:
 
     @property
     def _rank(self) -> int:
-        """How many members come before this one: the leader is last, unless it is alone."""
+        """This member's position in the order in which the voters try a due backup.
+
+        The leader is last, unless it is the only voter.
+        """
         settings = self._settings
         if settings.voters > 1 and self._client.is_leader(self._instance.client_url):
             return settings.voters
@@ -396,8 +409,8 @@ class BackupJob:
         instance, settings = self._instance, self._settings
         snapshot, stored = self._snapshot, self._stored
         doing("taking a snapshot")
-        # Names are precise to the second, and this run may have waited for the timer's backup,
-        # which was taken in the current second.
+        # Backup names are precise to the second. If a scheduled backup was taken in this very
+        # second, wait for the next one to get another name.
         if any(known.newest == int(time.time()) for known in self._record.targets.values()):
             local_copy.await_new_name()
         taken = int(time.time())

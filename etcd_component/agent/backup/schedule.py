@@ -77,10 +77,10 @@ CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_KILL CA
 
 
 def _needs_no_trial(paths: Paths, settings: BackupSettings) -> bool:
-    """Return whether only the voters or the retention change.
+    """Return whether the settings change, but only in the voters or the retention.
 
-    The targets have then passed their trial already. Another trial would let a target that is still
-    full after pruning block the change of the retention.
+    The targets have then passed their test write (`trial`) already. If it were repeated, a target
+    that is still full after pruning would block the change of the retention.
     """
     before = BackupSettings.find(paths)
     if before is None:
@@ -93,11 +93,12 @@ def _needs_no_trial(paths: Paths, settings: BackupSettings) -> bool:
 
 
 def _apply_retention(instance: Instance, settings: BackupSettings) -> None:
-    """Prune the current targets by a changed retention, since a full one would fail the trial."""
+    """Prune the targets if the retention has changed, so that a full one can pass its test."""
     before = BackupSettings.find(instance.paths)
     if before is None or before.keep == settings.keep or before.stack != settings.stack:
         return
-    # A new target may still fail its trial, and a refused edit must not have deleted anything.
+    # Prune nothing if a target is new. It may still fail its test, and a refused update must not
+    # have deleted any backup.
     if any(arguments not in before.targets.values() for arguments in settings.targets.values()):
         return
     for name, arguments in settings.targets.items():
@@ -126,8 +127,9 @@ def _directory_problem(directory: Path) -> str:
     """Return why backups would be lost in this directory, with the fix; "" if they are safe."""
     unusable = {os.path.realpath(path): reason for path, reason in _unusable_directories().items()}
     real, *bound = host.names_of(directory)
-    # Bind mounts give a directory several paths. A deletion affects all of them, but the sandbox
-    # hides only one, so ignore a bind path that is merely hidden.
+    # Bind mounts give a directory several paths. Deleting any of them loses the backups, so all are
+    # checked. The service's sandbox hides only the path itself, so a bind path that it hides does
+    # no harm and is skipped.
     sandboxed = backup_directory.UNUSABLE
     names = [real, *(name for name in bound if not backup_directory.conflict(name, sandboxed))]
     # Check the symbolic links on the path too, since they may be hidden or deleted as well.

@@ -1,4 +1,4 @@
-"""`backups` and `backup-files`: what the targets hold."""
+"""Commands `backups` and `backup-files`: list the backups and files in the backup targets."""
 
 from __future__ import annotations
 
@@ -46,7 +46,8 @@ def files(run: Run[BackupFilesOptions]) -> None:
             {"kind": "directory", "directory": directory} if directory else json.loads(run.stdin)
         )
     if target.get("credentials") == "instance_role":
-        # A person waits for this listing, and another voter may have a valid role.
+        # Do not wait for the cloud instance's role to become valid: a person waits for this
+        # listing, and another voter may have a valid role.
         target["awaits_role"] = False
     with refusing(StoreError):
         print_json({"files": open_store(target).files()})

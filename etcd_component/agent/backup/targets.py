@@ -1,4 +1,4 @@
-"""The stores of a node: its own directories, and those on other machines."""
+"""Opening the storage behind a backup target: a local directory, or a remote server."""
 
 from __future__ import annotations
 

@@ -76,8 +76,8 @@ def verify(run: Run, snapshot: Path, revision: int, options: Sequence[str] = ())
     Raises NotRestorable, OSError, and Refusal if there is not enough space.
 
     It uses a scratch directory below `backup_work`, or a tmpfs if enough memory is free. The
-    restored database must be at `revision` and serve within the wait `start`. `options` are passed
-    to `etcdutl snapshot restore`.
+    restored database must be at `revision`, and etcd must serve it within `run.waits.start`
+    seconds. `options` are passed to `etcdutl snapshot restore`.
     """
     doing("restoring the backup to verify it")
     programs, work = run.paths.current / "bin", run.paths.backup_work / _RESTORED

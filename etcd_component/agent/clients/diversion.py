@@ -67,9 +67,10 @@ class Diversion:
         self._pause = _PAUSE
 
     def run(self) -> set[str]:
-        """Divert all addresses, and return those that came straight back or ran out of time.
+        """Divert the connections of all addresses, and return the addresses that failed.
 
-        Raises OSError.
+        An address has failed if its client came straight back to this member, or if the time ran
+        out. Raises OSError.
         """
         pending = {each.remote[0]: self._divert(each.remote[0]) for each in self._present}
         end = time.monotonic() + _SECONDS

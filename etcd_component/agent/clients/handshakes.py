@@ -30,7 +30,11 @@ _RECONNECT_SECONDS = 1
 
 
 def run(run: Run) -> None:
-    """Take the `action` on standard input for the `hosts` there, and print `Handshakes`."""
+    """Print the failed handshakes and the connections of some hosts, as JSON (`Handshakes`).
+
+    Standard input has the `hosts` and an `action`. The actions RECONNECT and DIVERT first reset the
+    hosts' connections to this member.
+    """
     request, paths = json.loads(run.stdin), run.paths
     hosts, _ = runner.gather(
         {each: partial(_resolve, each) for each in request["hosts"]}, _DNS_SECONDS

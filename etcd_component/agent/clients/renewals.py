@@ -55,6 +55,7 @@ def await_renewals(
             if scope.leader in renewal.find_renewed_members(first, last, scope.prefix):
                 renewing.add(scope.prefix)
         if last.term and not last.is_stale and (first.is_stale or last.term != first.term):
-            # Stale keys are no baseline, and a new leader of etcd has refreshed all leases.
+            # Start over from this reading. The first one is no baseline if it was stale, or if etcd
+            # has elected a new leader since, which refreshes all leases.
             first, began = last, time.monotonic()
     return last, renewing

@@ -30,7 +30,10 @@ class AccessStep:
     body: Mapping[str, Any]
     change: str
     done_before: type[EtcdError] | None = None
-    """The error if an earlier attempt, whose response was lost, already made the change."""
+    """The error that counts as success, because it means that the change is already made.
+
+    etcd returns it if an earlier attempt succeeded but its response was lost.
+    """
 
 
 def role_steps(
@@ -101,7 +104,7 @@ def removed_by_update(
 ) -> list[str]:
     """List the members, users and roles that later steps of this update remove.
 
-    Those steps need root's previous password.
+    Those steps still log in with root's previous password, so they would fail if it changed now.
     """
     names = [member.name for member in members if member.name]
     gone = former.excluding(desired)

@@ -85,7 +85,10 @@ def is_declared_corrupt(seen: Observed, own: Member | None) -> bool:
 
 
 def decide_role(name: str, role: str, *, wants_learner: bool) -> RoleChange | RefuseVerdict:
-    """Decide whether to promote a running member, whose role is voter, learner or unknown."""
+    """Decide whether to promote a running member. `role` is voter, learner or unknown.
+
+    A voter that is declared as a learner is refused, because etcd cannot demote a member.
+    """
     if not wants_learner:
         return RoleChange.NONE if role == VOTER else RoleChange.PROMOTE
     if role == VOTER:

@@ -1,4 +1,8 @@
-"""Which instance and stack a machine belongs to, and what a command may do there."""
+"""Deciding which instance and stack a machine belongs to, and what a command may do there.
+
+A Pulumi stack claims a machine by writing a file (the claim) with its own ID and the instance's
+name. Commands of other stacks then cannot change that instance.
+"""
 
 from __future__ import annotations
 
@@ -128,7 +132,7 @@ class MachineUse(Enum):
     """The cluster has removed the former instance: at least one peer answers, and none lists it."""
     TAKES_PART = auto()
     UNKNOWN = auto()
-    """A former instance may still be a member: it is not seen to serve, or to have been removed."""
+    """A former instance may still be a member: it was not seen to serve, nor to be removed."""
 
 
 def decide_use(

@@ -1,4 +1,8 @@
-"""Refusals from the table of operations, based only on this node's marker files."""
+"""Refusing an operation while a conflicting one is unfinished on this node.
+
+`shared/operations/table.py` has the rules. Here they are applied only to what this node's marker
+files show, which are the files in which operations record their progress.
+"""
 
 from __future__ import annotations
 
@@ -19,8 +23,8 @@ def objection(
 ) -> str:
     """Return why an operation must wait for another one, and what to do; "" if it may go on.
 
-    `denial` begins the sentence, like "etcd-1 cannot move". `ending` are the operations that the
-    same update finishes or takes back, although this node still has their markers.
+    `denial` begins the sentence, like "etcd-1 cannot move". `ending` are operations to ignore: this
+    node still has their markers, but the same update finishes or undoes them.
     """
     # Leave out the requested operation. An earlier step may have set its marker, and the table
     # would let it pass as already begun.

@@ -1,4 +1,8 @@
-"""Which of the stopped members has Patroni's current keys. Any of them may have fallen behind."""
+"""Choosing the stopped member that has Patroni's newest keys, during a restore.
+
+A restore carries Patroni's current keys over into the restored data. Each member reads them from
+its own database file, but any member may have fallen behind, so the readings are compared here.
+"""
 
 from __future__ import annotations
 
@@ -34,18 +38,18 @@ class MemberReading:
     scopes: Scopes = field(default_factory=dict, repr=False)
     """Patroni's keys by prefix.
 
-    Prefixes that may not be Patroni's are included, because only the seed can compare them with the
-    backup.
+    Prefixes that may not be Patroni's are included, because only the member that restores the
+    backup can compare them with it.
     """
     logins: Sequence[Mapping[str, Any]] = field(default=(), repr=False)
-    """The fields of an `EtcdLogin` for each user that may write to a scope, or is in a hold.
+    """The fields of an `EtcdLogin` for each user that may write to a scope.
 
-    A hold keeps a former login valid during a credential rotation.
+    Former users that are kept valid while a client's credentials are rotated are included.
     """
 
 
 class Current(NamedTuple):
-    """The reading to use."""
+    """The chosen reading, and how far it can be trusted."""
 
     reading: MemberReading
     is_confirmed: bool

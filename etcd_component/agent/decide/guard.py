@@ -1,4 +1,4 @@
-"""Whether the node lets its member be removed."""
+"""Deciding whether a node allows its member to leave the cluster, or to be uninstalled."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ class Guarded:
 
 
 def may_leave(seen: Guarded) -> Proceed | RefuseVerdict:
-    """Decide whether the member may leave, or its stack may give it up."""
+    """Refuse to release a member from its cluster or its stack while `etcd_safeguard` is set."""
     if not (seen.is_member and seen.safeguard):
         return Proceed()
     return RefuseVerdict(

@@ -1,4 +1,9 @@
-"""Whether an instance bootstraps, joins, rejoins, starts again, waits, or is refused."""
+"""Deciding whether an instance bootstraps, joins, rejoins, starts again, waits, or is refused.
+
+The founders are the voters that were declared when the cluster was created; only they may bootstrap
+it. A user requests a rejoin by raising the counter `etcd_rejoin`: a member that cannot run with its
+data then moves it aside, and joins again with the data of the others.
+"""
 
 from __future__ import annotations
 
@@ -64,8 +69,8 @@ class Observed:
     is_new: bool = False
     """Whether the instance is new to the stack.
 
-    Nobody has then raised its counters, such as `rejoin`, for this instance: it has inherited their
-    values.
+    If so, its counters, such as `rejoin`, are inherited values that nobody has raised for this
+    instance.
     """
     names_peers: bool = False
     rejoin: int = 0
@@ -76,7 +81,7 @@ class Observed:
     reports: PeerReports | None = None
     """The state of the peers; None if not queried yet."""
     split: str = ""
-    """The refusal if those peers run as several clusters; otherwise empty."""
+    """The refusal message if the peers run as several clusters (a split brain); else empty."""
     may_wait: bool = True
     """Whether time is left to wait for a peer in a formed cluster."""
     began_with_others: bool = False
@@ -114,9 +119,12 @@ class JoinStep(Enum):
     DISCARD_ATTEMPT = auto()
     """Clean up the failed attempt: no cluster depends on it."""
     DISCARD_BLANK = auto()
-    """Begin again: with a blank WAL, etcd knows no voters and never calls an election."""
+    """Discard the blank WAL and begin again. With it, etcd would never call an election."""
     GIVE_UP_RESTORE = auto()
-    """Continue with the former data. If the restore were still wanted, it would have run by now."""
+    """Abandon an unfinished restore, and continue with the former data.
+
+    A restore that the stack still wanted would have run earlier in this update.
+    """
     BOOTSTRAP = auto()
     """Form the cluster with the other founders."""
 
@@ -162,7 +170,8 @@ def decide(seen: Observed) -> JoinDecision:
         return JoinStep.WAIT if seen.has_copy and seen.may_wait else RefuseVerdict(seen.split)
     if seen.reports.formed:
         return Join(seen.reports.formed[0])
-    # The founders may be starting now, if this instance was declared together with them.
+    # Wait for a cluster to form: if this instance was declared together with the founders, they may
+    # be starting just now.
     if not _may_bootstrap(seen) and seen.may_wait:
         return JoinStep.WAIT
     reason = _objection_to_bootstrap(seen, seen.reports)

@@ -1,11 +1,12 @@
-"""Whether a cluster ID is that of a later restore of this cluster.
+"""Recognising the cluster ID of a later restore of this cluster, which a member has missed.
 
 A peer port tells its cluster ID without a login or a quorum. etcd derives the ID of a restored
 cluster from the token and the peer URL of its first member (`computeMemberID` and `genID` in
 `server/etcdserver/api/membership`). The token names the stack and the number of the restore, so a
-member can compute the IDs that later restores may have. No other cluster has one of them.
+member can compute the IDs that later restores may have. No unrelated cluster has such an ID.
 
-Machines that were away for months rely on this: the token and both limits must never change.
+Never change the token's format, `REACH` or `VARIANTS`: a machine that was away for months computes
+the IDs with its old code.
 """
 
 from __future__ import annotations
@@ -26,7 +27,7 @@ With that many, two attempts at the same restore rarely get the same cluster ID.
 
 @dataclass(frozen=True)
 class Lineage:
-    """A cluster through all its restores, as one member knows it."""
+    """What a member needs to compute the cluster IDs of its cluster's later restores."""
 
     cluster: str
     owner: str
@@ -38,7 +39,8 @@ class Lineage:
         """Return the cluster token of a restore that begins on this member.
 
         The number is capped at `REACH` past this member's last restore, so that the other members
-        still recognise the ID. A number that is too low cannot make them stop a later cluster.
+        still recognise the ID. The cap is safe: members stop only for a higher number than their
+        own, so a number that is too low never stops a newer cluster.
         """
         stated = min(number, self.restored + REACH)
         return f"{self.cluster}-{self.owner}-restore-{stated}-{variant}"

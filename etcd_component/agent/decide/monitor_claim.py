@@ -1,4 +1,7 @@
-"""Which stack a monitor belongs to, and what a command may do there."""
+"""Deciding whether a command may change the monitoring server on this machine.
+
+A Pulumi stack claims the monitor by recording its ID there. Other stacks then cannot change it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""What a node's marker files say about its member, and which operations are half done there."""
+"""The state of a node's member, and its unfinished operations, as recorded in marker files.
+
+Markers are small files on the node in which operations record their progress.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +43,7 @@ class Prepared(NamedTuple):
 
 
 class RestoreRequest(NamedTuple):
-    """What a restore was asked to restore."""
+    """The number of a restore, and which backup it was asked to restore."""
 
     number: int
     digest: str
@@ -48,7 +51,7 @@ class RestoreRequest(NamedTuple):
 
 
 class Replaced(NamedTuple):
-    """A peer has shown that this member missed a restore, which replaced its cluster."""
+    """A restore that this member has missed, as discovered from a peer in the restored cluster."""
 
     cluster_id: int
     """The ID of the former cluster."""
@@ -186,9 +189,9 @@ class NodeState:
     members_seen: tuple[Seen, ...] = ()
     """The member list when etcd last ran, and the members that restores left behind."""
     left_behind: tuple[Peer, ...] = ()
-    """The members that restores left behind, as the stack remembers them.
+    """The members that were not part of a restore and may still have the former data.
 
-    This node may never have seen them.
+    The list comes from the stack, so this node may never have seen them.
     """
 
     # ---- adoptions
@@ -199,13 +202,16 @@ class NodeState:
     accepts_any_peer_name: bool = False
     """Whether the names in the peers' certificates go unchecked.
 
-    That holds from an adoption until the rollout, because other members may still have their former
-    certificates.
+    That holds from an adoption until the following rolling restart, because other members may still
+    have their former certificates.
     """
     is_taken_over: bool = False
     """Whether the member was adopted from another stack, and can still be given back to it."""
     former_stack: Mapping[str, str] | None = None
-    """That stack's claim and counters, by file name; None also if their record is damaged."""
+    """That stack's ownership file (its claim) and counters, by file name.
+
+    None if there is no such stack, or if the record is damaged.
+    """
     superseded: tuple[str, ...] = ()
     """The IDs of the stacks that the member was adopted from."""
 

@@ -1,4 +1,4 @@
-"""Whether a snapshot is due before an upgrade."""
+"""Deciding whether a snapshot must be taken before an upgrade, and which old ones to delete."""
 
 from __future__ import annotations
 
@@ -10,9 +10,10 @@ MOST_SECONDS = 900
 
 @dataclass(frozen=True)
 class LeaderSeen:
-    """The leader that a member saw in its check before an upgrade.
+    """The leader that a member saw when it checked the cluster before an upgrade.
 
-    The leader's node took the snapshot.
+    The leader's node takes the snapshot during that check, so this record shows whether a recent
+    snapshot exists.
     """
 
     version: str

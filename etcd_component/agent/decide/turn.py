@@ -1,8 +1,9 @@
-"""The one rule for who may stop or pause a member: only the run that holds the turn.
+"""The cluster-wide lock (the turn) that a run of the agent needs to stop or pause a member.
 
-A run raises its flag on the voters, and then reads all flags there. It holds the turn if a majority
-of the voters show its flag, and none shows another one. Two majorities share a voter, on which the
-later of two runs sees the flag of the earlier one. So at most one run holds the turn.
+A flag is a run's request for the lock, which each voter keeps in its memory (`etcd/flags.py`). A
+run raises its flag on the voters, and then reads all flags there. It holds the turn if a majority
+of the voters show its flag, and none shows another flag. Two majorities share a voter, on which the
+later of two runs sees the flag of the earlier run. So at most one run holds the turn.
 
 The holder keeps renewing its flag. A flag that stays unchanged for `EXPIRY` seconds belongs to a
 run that was killed or cut off. Each run measures that by its own clock, so clocks may differ.

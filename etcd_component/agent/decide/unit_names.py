@@ -38,7 +38,10 @@ class LoadedUnit:
     enablement: str = ""
     """systemd's `UnitFileState`: enabled, disabled, static, generated, transient ..."""
     runs: bool = False
-    """Whether the unit runs a program that is not ours, which is possible even with our file."""
+    """Whether the unit runs another program than ours.
+
+    That is possible even if the unit file is ours.
+    """
 
     @property
     def use(self) -> NameUse:

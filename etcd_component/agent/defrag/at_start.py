@@ -45,13 +45,16 @@ def without_threshold(configuration: str) -> str:
 
 
 def changes_nothing_else(paths: Paths, state: NodeState) -> bool:
-    """Return whether a restart would apply no manual edit and advance no open operation."""
+    """Return whether a restart would apply no changed file and affect no unfinished operation."""
     is_changing = _decision(state).is_refused or not config_file.is_composed(paths, state)
     return not is_changing and state.started_with.rstrip() == start.start_inputs(paths)
 
 
 def _decision(state: NodeState) -> table.OperationDecision:
-    """Decide on a restart, given the operations whose next step is this member's restart."""
+    """Decide whether an unfinished move, port change or adoption forbids the restart.
+
+    The next step of each of them is a restart of this member.
+    """
     waits = {
         Operation.MOVE: state.is_moving,
         Operation.PORT_CHANGE: bool(state.former_peer_url),

@@ -1,4 +1,7 @@
-"""`defrag-if-due`: one run of the timer."""
+"""Command `defrag-if-due`: defragment the member if the configured rule says that it is due.
+
+A systemd timer runs the command every minute (`schedule.py`).
+"""
 
 from __future__ import annotations
 
@@ -39,7 +42,7 @@ if TYPE_CHECKING:
 
 
 def run(run: Run) -> None:
-    """Apply the rule, and record how it went. Raises Refusal."""
+    """Defragment the member if that is due, and record the outcome. Raises Refusal."""
     paths = run.paths
     # Wait a while for the backup lock, because both timers start at the same moment. Then go on
     # without the lock: a failing backup is repeated without a pause, and would block this timer for
@@ -166,8 +169,8 @@ def _defragment(job: DefragJob, settings: DefragSettings, situation: DefragSitua
             raise Postponed(f"the window ended before {name} had its turn")
 
     check()
-    # Refuse at once if too few voters take part. Waiting at the health gate instead would keep the
-    # node's locks taken for as long as a voter is down.
+    # Refuse at once if too few voters take part. Waiting for a healthy cluster instead would keep
+    # the node's locks taken for as long as a voter is down.
     if reason := decide.objection(members := job.await_voters()):
         refuse(f"{name} is not defragmented: " + reason)
     if decide.lets_followers_go_first(rule, situation, members, job.record.yielded):

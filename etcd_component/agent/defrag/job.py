@@ -1,4 +1,8 @@
-"""Defragmenting the local member, and disarming NOSPACE. The caller holds the node's locks."""
+"""Defragmenting the local member, and disarming NOSPACE. The caller holds the node's locks.
+
+A defragmentation pauses the member. So it first waits for a healthy cluster (the gate), and takes
+the cluster-wide lock that lets only one member pause at a time (the turn).
+"""
 
 from __future__ import annotations
 
@@ -127,7 +131,8 @@ class DefragJob:
         if revision > compacted:
             self._load_into_memory([each for each in self.members if each.id not in waiting.down])
             waiting.await_gate(patience)
-        # Repeating the last compaction drops nothing, and waits until it has freed its pages.
+        # If no compaction is requested, repeat the last one. That drops no further history, but
+        # waits until etcd has freed the pages of that compaction.
         if (revision := revision or compacted) > 0:
             self._compact(revision)
         before = self.observe_own()
@@ -188,8 +193,8 @@ class DefragJob:
         doing("reading the database into memory")
 
         def load(member: Member) -> None:
-            # An update may restart a member just now. Its start reads the database too, and the
-            # gate that follows waits for it.
+            # Ignore a member that an update is restarting. Its start reads the database too, and
+            # the health check that follows waits for that member.
             with suppress(ConnectionRefused, ConnectionLost):
                 self.session.call("maintenance/hash", {}, member.client_url, _SECONDS)
 
@@ -221,7 +226,7 @@ class DefragJob:
     def _run(self, before: ObservedMember, *, needs_restart: bool) -> None:
         """Defragment, record the result, and wait until the member has caught up.
 
-        The record is only saved afterwards, because a slow write could outlast the confirmed turn.
+        The record is not saved beforehand, because the turn could expire during a slow write.
         """
         record, begun = self.record, time.monotonic()
         record.last = decide.Attempt(int(time.time()), before.compacted, 0, record.last.futile + 1)

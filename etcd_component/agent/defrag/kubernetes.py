@@ -1,4 +1,4 @@
-"""Detection of Kubernetes in a cluster that declares no such client, as after an adoption."""
+"""Detecting Kubernetes by its keys, for a cluster whose configuration does not mention it."""
 
 from __future__ import annotations
 

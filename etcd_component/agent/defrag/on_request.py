@@ -41,12 +41,15 @@ def space(run: Run) -> None:
 
 
 def reserve(_run: Run) -> None:
-    """Answer as release 0.4 did. Nothing needs a reservation, because `defrag` takes the turn."""
+    """Print the answer that the command line of release 0.4 expects, and reserve nothing.
+
+    The command `defrag` takes the cluster-wide lock itself.
+    """
     print_json({"reserved": time.monotonic()})
 
 
 def defragment(run: Run[DefragOptions]) -> None:
-    """Defragment this member, whatever the rule says, and print `space` then. Raises Refusal."""
+    """Defragment this member even if that is not due, then print like `space`. Raises Refusal."""
     at_start.clean_up(run.paths)
     job = _job(run)
     job.log_in()

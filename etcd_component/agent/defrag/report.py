@@ -1,4 +1,4 @@
-"""The last defragmentation as this machine remembers it: for status, facts and metrics."""
+"""Reporting this machine's last defragmentation, as status lines, JSON facts and metrics."""
 
 from __future__ import annotations
 

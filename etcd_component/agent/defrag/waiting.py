@@ -1,4 +1,8 @@
-"""Waiting until the local member may be defragmented; `decide.defrag` has the rules."""
+"""Waiting until the local member may be defragmented; `shared/space/defrag.py` has the rules.
+
+The member needs a healthy cluster (it passes the gate), and the cluster-wide lock that lets only
+one member pause at a time (the turn).
+"""
 
 from __future__ import annotations
 
@@ -42,7 +46,7 @@ class Postponed(Refusal):
 
 
 class _NotNow(Exception):
-    """A possibly temporary obstacle. The text is the reason."""
+    """The member cannot be defragmented yet, and the wait goes on. The text is the reason."""
 
     def __init__(self, reason: str, *, is_busy: bool = False) -> None:
         super().__init__(reason)

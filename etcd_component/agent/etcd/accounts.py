@@ -1,6 +1,6 @@
-"""Users and roles as a member's database has them, for a reader without a login.
+"""Reading users and roles from a member's database file, which needs no login.
 
-The messages are those of etcd's `api/authpb/auth.proto`.
+The protobuf messages are defined in etcd's `api/authpb/auth.proto`.
 """
 
 from __future__ import annotations

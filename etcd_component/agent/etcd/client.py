@@ -96,8 +96,8 @@ class EtcdClient:
         try:
             return connection.client_context(*(self._pki / name for name in names))
         except OSError as error:
-            # Raise an ApiError with advice, because this command may run before the step that
-            # restores the certificate.
+            # Raise an ApiError, which callers handle, and include the fix. This command may run
+            # before the step that would restore the certificate.
             raise HandshakeFailed(
                 Text(
                     "the member's certificate in {pki} cannot be used ({strerror}); {fix}",
@@ -218,7 +218,8 @@ class EtcdClient:
 def _is_rejected(url: str) -> bool:
     """Return whether a refused connection was due to a firewall, behind which etcd may run.
 
-    A firewall limits the rate of its rejections, so it may drop the next connection instead.
+    The connection is tried again for this. A dropped attempt counts as a firewall too, because
+    firewalls limit the rate of their rejections and drop the rest.
     """
     parts = urlsplit(url)
     tries = (

@@ -1,9 +1,13 @@
-"""The flags of `decide.turn`, which a voter keeps in its memory and shows in its metrics.
+"""Storing the flags of the cluster-wide restart lock (`decide.turn`) in the voters' metrics.
 
-A key or a lease cannot serve as the lock: NOSPACE refuses both, and a hand-back or a reset of
-root's password has no login. But etcd counts requests by the version that their client names,
-before it checks a login or an alarm (`newStreamInterceptor` in
-`server/etcdserver/api/v3rpc/interceptor.go`, 3.5 to 3.7). Each holder uses two such names.
+A flag says that a run holds the lock or asks for it. It consists of two counters, and is raised
+while the counter `switches` is odd.
+
+A key or a lease cannot serve as the lock: NOSPACE refuses both, and no login is available while a
+member is returned to its former unit or root's password is reset. But etcd counts requests by the
+API version that their client names, before it checks a login or an alarm (`newStreamInterceptor` in
+`server/etcdserver/api/v3rpc/interceptor.go`, 3.5 to 3.7). So each holder makes up two version
+names, one for each counter, and increments a counter by sending a request with that name.
 """
 
 from __future__ import annotations

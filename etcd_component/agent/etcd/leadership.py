@@ -25,9 +25,10 @@ _TRANSFERS = 3
 def transfer_if_leader(
     session: Session, name: str, passed: Pass | None, pass_gate: Callable[[], Pass | None]
 ) -> str:
-    """Transfer the leadership of a member that has passed the gate, if it leads. Raises Refusal.
+    """Transfer the leadership away from a member that is about to stop. Raises Refusal.
 
-    Returns the name of its successor; empty if it did not lead.
+    `passed` is the result of the health check before the stop (the gate). `pass_gate` repeats that
+    check after a failed transfer. Returns the new leader's name; empty if no transfer was needed.
     """
     left = _TRANSFERS
     while passed is not None and passed.leads and (successor := passed.successor):

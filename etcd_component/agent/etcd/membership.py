@@ -51,7 +51,8 @@ def change(
     etcd's last error, or Refusal with the names of unreachable voters if they are the cause.
     """
     task, announced, begun = current_activity(), "", time.monotonic()
-    # Only removals are requested by several members at once.
+    # Give a removal a short timeout. Several members may request theirs at once, and etcd never
+    # answers a request that Raft has dropped.
     patience = _SHORTEST if method == "remove" else _LONGEST
     while True:
         before()

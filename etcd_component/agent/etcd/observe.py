@@ -1,4 +1,7 @@
-"""The ways in which a node observes a member. They differ in what must work to get an answer."""
+"""Querying a member's version, health, metrics or status.
+
+The queries differ in what they need: the version only the peer port, the status a login.
+"""
 
 from __future__ import annotations
 

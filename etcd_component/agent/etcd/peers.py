@@ -79,7 +79,10 @@ def stage_in_cluster(
 
 
 def _is_listening(client: EtcdClient, url: str) -> bool:
-    """Return whether etcd answers or hangs. One that has exited refuses or resets at once."""
+    """Return whether etcd's process is alive: it answers, or the request times out.
+
+    If etcd has exited, the connection is refused or reset at once.
+    """
     try:
         client.versions(url)
     except ApiError as error:

@@ -71,7 +71,11 @@ class Credentials:
 
 
 class Session:
-    """Calls as root. Members may need different tokens while token settings are rolled out."""
+    """Requests as etcd's user root.
+
+    A token is kept for each member if needed, because during a rolling change of the token settings
+    one member may reject another's token.
+    """
 
     def __init__(self, client: EtcdClient, credentials: Credentials, waits: Waits) -> None:
         """Create a session without sending a request. Call `choose` before using it."""
@@ -142,7 +146,8 @@ class Session:
         own = instance.find_own_entry(members)
         near = voter_urls(members, instance.peer_urls)
         if own is None or own.is_voter:
-            # The process listens on the port it was started with; after a restart, on the new one.
+            # Try both the listed and the configured client URL: after a change of the port, etcd
+            # listens on the old one until it restarts.
             present = [own.client_url] if own and own.started else []
             near = [*present, instance.client_url, *near]
         self.choose([*dict.fromkeys(near)])
@@ -180,9 +185,10 @@ class Session:
         seconds: float,
         passes: Callable[[ApiError], bool] = is_transient,
     ) -> _T:
-        """Repeat a request at a newly chosen endpoint for `seconds`, while its error `passes`.
+        """Return the result of `request`, retrying for `seconds` at a newly chosen endpoint.
 
-        Raises the last ApiError, or Refusal if no member accepts the login.
+        `passes` says whether an error is worth a retry. Raises the last ApiError, or Refusal if no
+        member accepts the login.
         """
         end = time.monotonic() + seconds
         while True:

@@ -1,6 +1,7 @@
-"""The writes that a member's WAL has and its database lacks, as after a crash.
+"""Finding the keys whose writes are in a member's WAL but not yet in its database.
 
-The field numbers are those of etcd's `raft_internal.proto` and `rpc.proto`.
+That happens after a crash. The field numbers are those of etcd's `raft_internal.proto` and
+`rpc.proto`.
 """
 
 from __future__ import annotations

@@ -144,9 +144,9 @@ def highest_entry(data: Path) -> int:
 
 
 def note_identity(paths: Paths, state: NodeState, data: Path) -> bool:
-    """Save the IDs of the data's writer, while the data is known to be this member's.
+    """Record the member ID and cluster ID from the WAL, and return whether any are recorded.
 
-    Returns whether any IDs are saved now.
+    Call this only while the data is known to be this member's.
     """
     identity = identity_in(data / "member")
     if identity and identity != state.data_ids:
@@ -187,7 +187,8 @@ def numbered_files(directory: Path, kind: str) -> list[tuple[int, Path]]:
 def reaches(piece: Path, position: int) -> bool:
     """Return whether a WAL file has complete frames up to this position. Raises OSError.
 
-    Following all frames takes a second, so a long file is read in full only if it has a gap.
+    Following all frames takes a second. So after `_SAMPLE_FRAMES` frames, the rest is assumed to be
+    complete unless the file shows signs of a truncation.
     """
     with piece.open("rb", _BUFFER) as stream:
         for number, (start, length) in enumerate(_frames(stream)):

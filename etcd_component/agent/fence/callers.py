@@ -1,8 +1,9 @@
-"""The machines that are connected to this member's peer port.
+"""Finding unknown machines that are connected to this member's peer port.
 
-The members of a restored cluster keep connecting to the machines that it left behind. A member that
-returns thus learns their addresses, also those that are new. A connection proves nothing: the fence
-asks the caller over TLS, as it asks any peer.
+A member that was down during a restore may know none of the restored cluster's addresses. But the
+members of that cluster keep connecting to it, so their connections reveal the addresses. A
+connection proves nothing by itself: `check.py` then asks each such caller over TLS which cluster it
+serves, as it asks any peer.
 """
 
 from __future__ import annotations

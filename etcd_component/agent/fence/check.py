@@ -1,4 +1,7 @@
-"""Asking the peers which cluster they serve, and stopping a member of a replaced one."""
+"""Asking the peers which cluster they serve, and stopping this member if it missed a restore.
+
+A restore creates a new cluster ID, and so replaces the cluster that this member's data belongs to.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +59,10 @@ class Poll:
 
 
 def lineage_of(paths: Paths, state: NodeState) -> Lineage:
-    """Return the lineage of the instance here. Its owner is empty if the claim is lost."""
+    """Return what is needed to compute the cluster IDs of later restores.
+
+    The field `owner` is empty if the file that names this machine's stack is lost.
+    """
     restored = state.restore_done
     return Lineage(paths.cluster, claim_file.read_holder(paths).owner, restored)
 
@@ -79,7 +85,8 @@ def find_missed_restore(instance: Instance, poll: Poll) -> Replaced | None:
             *(other.url for other in peers),
             *(member.peer_url for member in answer.members),
         }
-        # An update may have ended a restore while the peers were asked.
+        # Read the node's state again: an update may have ended a restore while the peers were
+        # asked.
         ours = lineage_of(instance.paths, node_state.read(instance.paths))
         if number := find_later_restore(ours, own, answer.cluster_id, frozenset(urls)):
             return Replaced(own, number, peer.name)
@@ -110,7 +117,7 @@ def enforce(instance: Instance, poll: Poll) -> None:
     try:
         markers.note_replaced(instance.paths, replaced)
     except Refusal as error:
-        # A full disk must not keep the former cluster running.
+        # Stop etcd even if the marker cannot be written, as on a full disk.
         complain(str(error))
     say(f"fenced: {replaced}")
     systemd.cancel_start(instance.paths.unit)

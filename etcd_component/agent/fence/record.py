@@ -1,4 +1,7 @@
-"""What the fence remembers: the members that it has seen, and that the cluster was replaced."""
+"""The records with which a member detects and remembers that it has missed a restore.
+
+They are the member lists that it has seen, and the restore that replaced its cluster.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +45,7 @@ def note_members(paths: Paths, cluster_id: int, members: Iterable[Member]) -> No
 def peers(instance: Instance) -> list[Peer]:
     """Return the other members of the data's cluster, for a command that is given no peers.
 
-    `Instance.known_peers` alone lacks the members that have joined since the last rollout.
+    `Instance.known_peers` alone lacks the members that have joined since this one was last updated.
     """
     own, seen = wal.cluster_id(instance.data), node_state.members_seen(instance.paths)
     named = (f"{member.name}={member.peer_url}" for member in seen if member.cluster_id == own)
@@ -50,7 +53,10 @@ def peers(instance: Instance) -> list[Peer]:
 
 
 def left_behind(instance: Instance, state: NodeState) -> list[Seen]:
-    """Return the members that a restore left behind, while this node keeps its former data."""
+    """Return the recorded members of the cluster from before a restore.
+
+    The result is empty once this node's copy of the data from before the restore is deleted.
+    """
     own = wal.cluster_id(instance.data)
     if not own or not any(instance.real.glob("member.before-restore-*")):
         return []

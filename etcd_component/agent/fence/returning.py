@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def stop_for_rejoin(instance: Instance, state: NodeState, options: PeerOptions) -> None:
-    """Fence a member that missed a restore. Raises Refusal unless etcd_rejoin was raised."""
+    """Stop a member that missed a restore. Raises Refusal unless etcd_rejoin was raised."""
     paths = instance.paths
     is_member = state.has_joined and instance.holds_member
     if not is_member or state.is_past_restore(options.restored):
@@ -59,10 +59,10 @@ def stop_for_rejoin(instance: Instance, state: NodeState, options: PeerOptions) 
 def _find_among_declared(
     instance: Instance, options: PeerOptions, poll: check.Poll
 ) -> Replaced | None:
-    """Find a missed restore by a declared peer that serves another cluster without us.
+    """Return a missed restore if a declared peer serves another cluster without this member.
 
-    The stack vouches for its peers, so this also finds a restore whose cluster ID the lineage does
-    not recognise.
+    Peers that the stack declares are trusted, so this also finds a restore whose cluster ID
+    `decide.lineage` does not recognise.
     """
     own = wal.cluster_id(instance.data)
     for peer, answer in poll.ask(parse_peers(options.peers)).items():
@@ -74,7 +74,8 @@ def _find_among_declared(
 def _refuse_silence(instance: Instance, options: PeerOptions) -> None:
     """Raise Refusal if a declared peer is unreachable, since it may serve the restored data.
 
-    Going on would record the restore as given up, which lifts the fence for good.
+    Going on would record the restore as given up. This member would then never be stopped for
+    having missed it.
     """
     client = EtcdClient(instance.paths.pki)
     for peer in parse_peers(options.peers):

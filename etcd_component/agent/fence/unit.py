@@ -1,4 +1,7 @@
-"""The fence's systemd service. It is separate, since a change of etcd's unit means a restart."""
+"""The systemd service that stops a member which has missed a restore (the fence).
+
+It has a unit of its own, because a change of etcd's unit would require a restart of etcd.
+"""
 
 from __future__ import annotations
 
@@ -50,7 +53,8 @@ def install(paths: Paths) -> None:
     if files.read_text(file) != text:
         units.install({file.name: text})
     else:
-        # Every claim runs this, so skip systemd's slow reload if the unit is unchanged.
+        # The command `claim` calls this each time, so skip systemd's slow reload if the unit is
+        # unchanged.
         systemd.enable(file.name)
         systemd.require("restart", file.name)
 

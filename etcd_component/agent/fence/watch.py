@@ -1,7 +1,8 @@
-"""Command `fence`: keep checking a running member, which may be behind a partition.
+"""Command `fence`: keep checking whether the cluster was restored without this member.
 
-It is one process with open connections. A timer would start Python and repeat the TLS handshakes
-for every check.
+A check at the start is not enough, because a running member can miss a restore behind a network
+partition. The command is one long-running process with open connections. A timer would start Python
+and repeat the TLS handshakes for every check.
 """
 
 from __future__ import annotations

@@ -1,1 +1,1 @@
-"""Putting an instance on a machine, and taking it off again."""
+"""Installing an etcd instance on a machine, and uninstalling it."""

@@ -1,4 +1,9 @@
-"""What `claim`, `binary` and `adopted` do to adopt a member which another tool has installed."""
+"""The parts of the commands `claim`, `binary` and `adopted` that adopt a running member.
+
+To adopt is to take over a member that another tool or stack has installed, with its data. The
+command `claim` comes first, and records that the machine belongs to this stack. The "former" unit,
+files and programs are those from before the adoption.
+"""
 
 from __future__ import annotations
 
@@ -42,9 +47,9 @@ def examine(subject: Subject) -> tuple[Found | None, list[MachineFinding]]:
     options, record = subject.options, subject.state.adoption
     if subject.succeeds:
         stack_takeover.require_not_superseded(subject.paths, subject.state, options.owner)
-        # The member comes from another stack. Record no former unit: the unit is ours, or the other
-        # stack has recorded it. The version may differ, since the rollout changes it with the usual
-        # checks.
+        # The member comes from another stack. Return no member, so that no former unit is recorded:
+        # the unit is ours, or the other stack has recorded the former one. The version is not
+        # compared, since the rolling restart changes it with the usual checks.
         return None, _inspect(options, _cluster_id(options.adopt), None)[1]
     if not subject.is_adopted or subject.is_occupied:
         return None, []
@@ -87,12 +92,12 @@ def _inspect(
 
 
 def begin(subject: Subject, found: Found) -> None:
-    """Write the record, and keep copies of the former files. Raises Refusal."""
+    """Record the adoption, and keep copies of the former files. Raises Refusal."""
     paths, client, peer = subject.paths, found.client, found.peer
     read = [
         *(found.unit_file, *found.drop_ins, found.config_file, *found.environment_files),
         *(path for port in (client, peer) for path in (port.cert, port.key, port.ca, port.crl)),
-        # An alias of the former unit may have the name of ours.
+        # Keep the file at our unit's path too, since it may be an alias of the former unit.
         str(paths.unit_file),
     ]
     directories = [path for path in (CONFIGURATIONS, subject.real) if path.is_dir()]

@@ -1,4 +1,7 @@
-"""apt installs and holds etcd's packages, whose scripts must not start or stop a member."""
+"""Installing etcd's packages with apt, and holding them so that upgrades skip them.
+
+The packages' scripts are kept from starting or stopping a member.
+"""
 
 from __future__ import annotations
 
@@ -67,7 +70,7 @@ class Apt:
         return _field(name, "db:Status-Status") == "installed"
 
     def offers(self, _work: Path) -> list[packages.Offer]:
-        """Return what the repositories have, newest first. Raises Refusal."""
+        """Return the versions that the repositories have, newest first. Raises Refusal."""
         require(
             packages.run("apt-get", "update"),
             Text(

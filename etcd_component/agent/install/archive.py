@@ -48,7 +48,7 @@ _OWN_BUILD = Text(
 _GZIP_MAGIC = bytes.fromhex("1f8b")
 _PIECE = 1 << 20
 _INSTALLATION = 150 << 20
-"""Bytes of an archive and of its programs."""
+"""The free space that an installation needs, in bytes: the archive and its programs."""
 
 
 def install(run: Run[BinaryOptions]) -> None:
@@ -116,9 +116,9 @@ def _is_installed(version: str) -> bool:
 
 @contextlib.contextmanager
 def working_directory() -> Iterator[Path]:
-    """Provide a temporary directory beside the versions, and remove it at the end.
+    """Provide a temporary directory beside the installed versions, and remove it at the end.
 
-    Other file systems may be mounted with noexec.
+    Programs are run from it, which would fail on a file system such as /tmp if that has noexec.
     """
     files.make_directory(VERSIONS)
     with tempfile.TemporaryDirectory(prefix=".new-", dir=VERSIONS) as made:
@@ -131,9 +131,9 @@ def discard_working_directories() -> None:
 
 
 def install_release(new: Path, release: Path) -> None:
-    """Move the programs of a release to its path. Raises Refusal.
+    """Move the programs from `new` to the directory `release`. Raises Refusal.
 
-    Files that others put there are kept.
+    Files that etcd-node did not put into `release` are kept.
     """
     # The next run skips an installed release, so its programs need their SELinux label by then.
     process.run("restorecon", "-R", str(new))

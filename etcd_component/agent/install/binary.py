@@ -41,7 +41,8 @@ def run(run: Run[BinaryOptions]) -> None:
         snapshot.take_if_leader(run, instance, change)
     elif instance:
         downgrade.cancel_unwanted(run, instance, state, EtcdClient(paths.pki))
-    # Except during a move, only the rollout changes the minor version, because it can switch back.
+    # A change of the minor version is normally left to the command `rollout`, which can switch back
+    # if it fails. The exception is a member that moves to a new address.
     if change and state.is_moving:
         # A moved member cannot run with its former settings, so it switches at once.
         software.link_version(paths, options.version)
@@ -130,7 +131,8 @@ def _link_if_down(run: Run[BinaryOptions]) -> None:
         return
     if software.is_linked(paths, version):
         return
-    # A broken link was created by hand; with it, a member that stops could not start again.
+    # Repair a broken version link, which only a manual change leaves. Otherwise a member that stops
+    # could not start again.
     if not software.has_program(paths):
         software.link_version(paths, version)
     instance = Instance.load(paths)

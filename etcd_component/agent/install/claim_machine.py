@@ -1,4 +1,8 @@
-"""Command `claim`: run the preflight checks and claim the machine under one lock."""
+"""Command `claim`: run the preflight checks and claim the machine under one lock.
+
+To claim a machine is to install the agent and write a file (the claim) that names the stack and the
+instance. Other stacks then cannot change that instance.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +45,8 @@ if TYPE_CHECKING:
 def run(run: Run[ClaimOptions]) -> None:
     """Claim this machine. Raises Refusal if the preflight fails or another stack owns it."""
     options = run.options
-    # Use the caller's wording in messages, not that of the claim being replaced.
+    # Messages name settings either as in an inventory or as in a Python program. Use the style that
+    # the caller asks for, not the one in the previous claim.
     use_terms(options.terms)
     if not (options.owner and options.name and options.address and options.data):
         refuse("`claim` needs --owner, --name, --address and --data")
@@ -88,7 +93,7 @@ def run(run: Run[ClaimOptions]) -> None:
     else:
         files.atomic_write(subject.paths.claim, str(claimed))
         _prune(subject, options.prunes)
-    # `claim` does this, because that step runs whenever the agent changes.
+    # Do this in `claim`, because Pulumi runs this command again whenever the agent changes.
     _bring_up_to_date(subject, options.method)
     say(f"{options.name}: this machine is claimed")
 
@@ -108,7 +113,10 @@ def _bring_up_to_date(subject: Subject, method: str) -> None:
 
 
 def _prune(subject: Subject, unmanaged: tuple[str, ...]) -> None:
-    """Remove the services that have outlived their declaration. Backups that were taken stay."""
+    """Uninstall the optional services named in `unmanaged`, which the stack does not declare.
+
+    An example is the backup timer. Backups that were already taken stay.
+    """
     if subject.state.is_taken_over:
         return  # The member may still be given back to the stack that has declared them.
     for service in (each for each in SERVICES if each.name in unmanaged):
@@ -119,10 +127,10 @@ def _prune(subject: Subject, unmanaged: tuple[str, ...]) -> None:
 
 
 def _uncover_hidden_etcd(subject: Subject) -> None:
-    """Delete the unit of a failed attempt, if it hides the unit of an etcd that is in use.
+    """Delete our unit from a failed attempt, if it hides the unit of an etcd that is in use.
 
-    The preflight refuses such a machine, so the agent that wrote the unit stays installed. Its
-    uninstall would otherwise stop that etcd.
+    This cannot wait until after the preflight, which refuses such a machine. The agent that wrote
+    the unit would then stay installed, and its uninstall would stop the other etcd.
     """
     paths = subject.paths
     is_attempt = subject.holding == MachineUse.OURS and not (subject.has_joined or subject.succeeds)

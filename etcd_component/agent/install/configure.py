@@ -98,10 +98,12 @@ def _note_new_endpoint(paths: Paths, desired: str) -> None:
 
 
 def _keep_learner_hidden(paths: Paths, desired: str) -> None:
-    """Keep a declared learner hidden, although it gets the settings of a voter.
+    """Keep a learner hidden from Patroni when its new settings have the real client URL.
 
-    It may start again before it has caught up. The promotion reveals its URL; if it stays a
-    learner, because the cluster no longer has a client of kind `patroni`, the rollout does.
+    A hidden learner advertises a URL that Patroni ignores (`etcd_api.hidden_urls`). It may restart
+    before it has caught up, and must not be visible then. Its promotion reveals the URL. If it
+    stays a learner, because the cluster no longer has a client of kind `patroni`, the command
+    `rollout` reveals the URL.
     """
     was_hidden = hides_client_url(files.read_text(paths.settings))
     if was_hidden and not hides_client_url(desired):
@@ -118,8 +120,8 @@ def _refuse_another_member(
 ) -> None:
     """Raise Refusal if the new configuration would change the member's identity.
 
-    The port of its peer URL may change; the rollout then announces it to the cluster. So may the
-    address, once the machine is claimed with the new one.
+    The port of its peer URL may change; the command `rollout` then announces it to the cluster. The
+    address may change too, once the command `claim` has recorded the move to the new address.
     """
     if not state.has_membership or not files.has_content(paths.settings):
         return

@@ -1,4 +1,4 @@
-"""The machine's own programs are copied as a release, which no package can change."""
+"""Copying the machine's own etcd programs to a place where no package upgrade changes them."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 
 def install(sources: Mapping[str, str], version: str) -> bool:
-    """Copy programs, given by name. Returns False if they have another version. Raises Refusal."""
+    """Install copies of programs as this version. `sources` has their paths by name.
+
+    Returns False, and installs nothing, if the copied etcd has another version. Raises Refusal.
+    """
     with archive.working_directory() as work:
         if disks.members_on(work):
             size = sum(files.size_of(Path(source)) for source in sources.values())

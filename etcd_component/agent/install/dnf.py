@@ -1,6 +1,7 @@
-"""dnf installs and holds etcd's package, whose scriptlets must not start or stop a member.
+"""Installing etcd's package with dnf, and holding it so that upgrades skip it.
 
-The hold is an exclusion in dnf.conf, which dnf 4 and 5 obey without any plugin.
+The package's scriptlets are kept from starting or stopping a member. The hold is an exclusion in
+dnf.conf, which dnf 4 and 5 obey without any plugin.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ class Dnf:
         return process.run("rpm", "-q", name).ok
 
     def offers(self, work: Path) -> list[packages.Offer]:
-        """Return what the repositories have. Raises Refusal."""
+        """Return the versions that the repositories have. Raises Refusal."""
         # Only dnf 4 ends each entry with a newline by itself.
         found = _query(work, "--refresh", "--queryformat", "%{version}\n", _NAME)
         return [packages.Offer((_NAME,), each) for each in reversed(found) if each[0].isdigit()]
@@ -117,7 +118,8 @@ def _query(work: Path, *words: str) -> list[str]:
 
 def _is_missing(requirement: str) -> bool:
     """Return whether another package must be installed for a line such as `glibc >= 2.34`."""
-    # Plugins print sentences between the lines, and the package provides `config(etcd)` itself.
+    # Skip the sentences that dnf's plugins print between the lines, and requirements that the
+    # package provides itself, such as `config(etcd)`.
     plain = re.fullmatch(r"(\S+)( [<=>]+ \S+)?", requirement)
     if not plain or _NAME in requirement or requirement.startswith("rpmlib("):
         return False

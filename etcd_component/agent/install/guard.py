@@ -1,11 +1,14 @@
-"""Commands `guard` and `removal-check`: a listed member is uninstalled only with its whole cluster.
+"""Commands `guard` and `removal-check`, which keep Pulumi from uninstalling an active member.
+
+A member that its cluster still lists is uninstalled only together with the whole cluster. The guard
+file on the node records that the stack still uses the instance.
 
 Pulumi runs the same `uninstall` whether it replaces a node's resource, deletes that one node, or
 destroys the cluster. The commands that it runs before `uninstall` tell these cases apart:
 
 - A replacement runs nothing, so the guard file is still there, and `uninstall` refuses.
 - A deletion runs `guard --remove` and then `removal-check`, which fails for a listed member.
-- A destroy of the whole cluster runs `guard --remove`, and the engine skips `removal-check`.
+- A destroy of the whole cluster runs `guard --remove`, and Pulumi skips `removal-check`.
 
 An update after an unfinished destroy runs `guard`, which writes the guard file again, before it
 touches the node's resource.
@@ -39,7 +42,8 @@ if TYPE_CHECKING:
 def run(run: Run[GuardOptions]) -> None:
     """Write the guard file, or delete it with --remove. Raises Refusal.
 
-    Without --remove, also record for the fence which members earlier restores left behind.
+    Without --remove, also record which members were not part of earlier restores. `agent.fence`
+    queries them to detect a later restore.
     """
     options, paths = run.options, run.paths
     if not options.remove:
@@ -53,7 +57,8 @@ def run(run: Run[GuardOptions]) -> None:
         say(f"{options.name}: will not be uninstalled")
         return
     keeps_data = hand_back.undo_unfinished_adoption(run, state)
-    # No member has stopped yet, so a refusal leaves the cluster running.
+    # Check the space for the final snapshot now. No member has stopped yet, so a refusal leaves the
+    # cluster running.
     if not (keeps_data or options.no_final_snapshot) and (
         database := final_snapshot.find_database(paths, state)
     ):
@@ -99,7 +104,8 @@ def check(run: Run, state: NodeState) -> Verdict:
 
 def _objection_to_leaving(paths: Paths, state: NodeState) -> str:
     denial = f"{claim_file.read_holder(paths).name} cannot leave"
-    # Deletions come last in an update, so the other members have finished or given up a restore.
+    # An unfinished restore on this node does not block the leave. Deletions come last in an update,
+    # so the other members have finished or given up that restore by now.
     ending = (Operation.RESTORE,)
     return state.adoption_fault or conflicts.objection(state, Operation.SHRINK, denial, ending)
 

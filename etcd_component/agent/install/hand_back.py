@@ -1,4 +1,7 @@
-"""Returning an adopted member to its former unit, without a password."""
+"""Handing an adopted member back: running it under the systemd unit that it had before.
+
+The member keeps its data, and no etcd password is needed. "Our" unit is etcd-node's.
+"""
 
 from __future__ import annotations
 
@@ -111,7 +114,7 @@ def _switch_back(
 
 
 def _warn_of_alarm(instance: Instance, client: EtcdClient) -> None:
-    """Warn if NOSPACE is raised, since `etcd-cluster status` will not report it any more."""
+    """Warn if NOSPACE is raised, since `etcd-cluster status` ignores a handed-back member."""
     with contextlib.suppress(ApiError):
         if space.has_alarm(client, instance.client_url):
             troubles = {Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY}

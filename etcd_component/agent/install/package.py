@@ -1,4 +1,8 @@
-"""etcd is installed from a package, which is held so that only a rollout changes a member."""
+"""Installing etcd from a distribution's package.
+
+The package is held, so that upgrades of the machine skip it and only `pulumi up` changes a member's
+version.
+"""
 
 from __future__ import annotations
 
@@ -126,7 +130,8 @@ def has_version(offered: str, version: str) -> bool:
 def _keep_former_programs() -> None:
     """Replace the link to the package's programs with copies. Raises Refusal.
 
-    A member thus keeps its version until its turn, even if it crashes, and can go back to it.
+    When the package is upgraded, a member thus keeps its version until its planned restart, even if
+    it crashes before, and can go back to that version.
     """
     version = software.reported_version(_ETCD)
     release = paths.VERSIONS / version
@@ -171,10 +176,11 @@ def _protect(own: paths.Paths, manager: Apt | Dnf, changes: _Changes) -> None:
 
 
 def reconcile_hold(own: paths.Paths, method: str) -> None:
-    """Hold the packages or hand them to the user, as the install method requires.
+    """Hold the packages or release them, as the install method (`etcd_install`) requires.
 
-    After a change to an archive they stay held, because their upgrade would restart etcd.service.
-    A failure is only a warning, so that it blocks no repair of the cluster.
+    If the method changes from a package to an archive, the packages stay held, because their
+    upgrade would restart etcd.service. A failure is only a warning, so that it blocks no repair of
+    the cluster.
     """
     manager = _manager()
     changes = _Changes(manager)

@@ -23,7 +23,10 @@ if TYPE_CHECKING:
 
 _JOINED = "# The seat is taken"
 _CONVERTED = "a later release manages this instance\n"
-"""Release 0.1 takes this for the ID of another stack, and leaves the machine alone."""
+"""The text that replaces the stack's ID in the owner file of release 0.1.
+
+That release takes it for the ID of another stack, and so leaves the machine alone.
+"""
 
 
 def convert() -> None:

@@ -1,4 +1,8 @@
-"""What a removal needs besides the claim: a confirmation, and the consent of the guard."""
+"""Authorizing the commands that remove an instance.
+
+A person must confirm the removal with --name and --yes. The machine must also belong to the
+instance (`claim_file`), and the member must not be protected (`guard`).
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""Removing the users of the timers from a cluster that is handed back.
+"""Deleting the etcd users of scheduled backups and defragmentations, in a hand-back.
 
-These users have the role root, and the former tool does not know them. No stack is involved in a
-hand-back, so each user deletes itself with the login that its timer has on this node.
+A hand-back returns an adopted cluster to the tool that managed it before. That tool does not know
+these users, which have the role root. No stack supplies root's password in a hand-back, so each
+user deletes itself with the login that its systemd timer has on this node.
 """
 
 from __future__ import annotations

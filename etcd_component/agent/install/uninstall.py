@@ -1,4 +1,8 @@
-"""Command `uninstall`: remove everything that etcd-node installed, and nothing else."""
+"""Command `uninstall`: remove everything that etcd-node installed, and nothing else.
+
+The claim is the file that names the machine's stack, instance and data directory. A hand-back
+returns an adopted member to the systemd unit that it had before, and then uninstalls the rest.
+"""
 
 from __future__ import annotations
 
@@ -331,7 +335,8 @@ def _remove_what_is_shared(removal: _Removal) -> None:
     # Keep the user etcd if it owns remaining data, or if a package that was installed later uses it
     # too.
     is_shared = unit_names.observe_etcd(unit_names.PACKAGES_UNIT).use is not NameUse.NONE
-    # A repeated run that finds no claim cannot know whether data has remained.
+    # Also keep the user if no instance is known: a repeated run that finds no claim cannot tell
+    # whether data has remained.
     if removal.name and not (removal.data_stay or is_shared) and _is_our_user():
         process.run("userdel", SERVICE_USER)
     own_files.remove_claim(paths)

@@ -95,8 +95,9 @@ def _disarm_alarms_of_removed(
 ) -> None:
     """Disarm CORRUPT alarms of removed members, which keep every new member from becoming ready.
 
-    etcd raises the alarm for member 0 if it does not know whose data is wrong. `decided` means that
-    a person has found out and has requested a rejoin. Raises Refusal.
+    etcd raises the alarm for member 0 if it does not know whose data is wrong. That alarm is only
+    disarmed with `decided`, which means that a person has identified the corrupt member by
+    requesting its rejoin. Raises Refusal.
     """
     with refusing(ApiError, "the alarms cannot be read"):
         alarms = session.alarms()
@@ -168,7 +169,8 @@ def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) ->
 def _await_turn(instance: Instance, session: Session, declared: str, end: float) -> None:
     """Wait until the cluster has room for a learner, and no other instance is about to take it.
 
-    Raises Refusal if there is no room at `end`, and AlreadyExists if this one has been added.
+    Raises Refusal if there is no room at the monotonic time `end`, and AlreadyExists if this
+    instance is already in the member list.
     """
     allowed = max_learners(files.read_text(instance.paths.configuration))
     announced, before, since = "", None, 0.0

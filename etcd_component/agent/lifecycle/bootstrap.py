@@ -1,4 +1,7 @@
-"""Bootstrapping a cluster with the other founders, which may start much later."""
+"""Bootstrapping a cluster with the other founders, which may start much later.
+
+The founders are the voters that were declared when the cluster was created.
+"""
 
 from __future__ import annotations
 
@@ -37,9 +40,10 @@ class _OthersToComeError(Exception):
 def _founder_watch(
     run: Run[JoinOptions], instance: Instance, client: EtcdClient, founders: str
 ) -> Callable[[float], bool]:
-    """Return a callback that ends the wait for founders that a later step will start.
+    """Return a callback for the wait until this founder is ready.
 
-    The callback raises `_OthersToComeError` in that case.
+    The callback ends the wait by raising `_OthersToComeError` if it only depends on founders that a
+    later step of the update will start.
     """
     next_look = run.waits.founders
 
@@ -70,7 +74,8 @@ def _founder_watch(
 def bootstrap(run: Run[JoinOptions], instance: Instance, client: EtcdClient) -> None:
     """Start this founder, and wait for the others that have started. Raises Refusal."""
     founders = run.options.founders
-    # An earlier attempt may have tried to join as a learner.
+    # Advertise the real client URL. An earlier attempt to join as a learner may have hidden it from
+    # Patroni.
     client_url.end_hiding(instance.paths)
     markers.permit_bootstrap(instance.paths)
     prepare(run, instance, NEW, founders)

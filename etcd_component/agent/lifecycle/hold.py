@@ -25,9 +25,9 @@ def place(run: Run) -> None:
 
 
 def release(run: Run) -> None:
-    """Take what standard input names out of the hold, and revoke those certificates.
+    """Remove the logins and certificates on standard input from the hold.
 
-    Raises Refusal.
+    The removed certificates are revoked. Raises Refusal.
     """
     rest = hold_file.require(run.paths) - _read_hold(run)
     revocation_list.revoke_released(run.paths, rest)

@@ -1,6 +1,7 @@
 """Command `join`: make the instance a running member, in the way that `decide.joining` chooses.
 
-Pulumi runs this one step for each member, so an adoption and the end of a restore pass here too.
+Pulumi runs this one step for each member, so it also switches an adopted member to our unit, and
+joins members to a restored cluster.
 """
 
 from __future__ import annotations
@@ -41,8 +42,8 @@ def run(run: Run[JoinOptions]) -> None:
     _prepare(run, instance, session)
     state = node_state.read(run.paths)
     if cause := rejoin.damage_while_serving(run, instance, state):
-        # Take the turn: the member still counts for the quorum, and others may be about to rejoin
-        # too.
+        # Take the cluster-wide restart lock: the member still counts for the quorum, and others may
+        # be about to rejoin too.
         with Turn(instance, run.waits.busy) as turn:
             turn.take()
             rejoin.set_data_aside(run, instance, state, session, cause, turn)
@@ -88,7 +89,10 @@ def _note_done(run: Run[JoinOptions], instance: Instance, state: NodeState) -> N
 def _decide(
     run: Run[JoinOptions], instance: Instance, session: Session
 ) -> tuple[Observed, joining.JoinDecision]:
-    """Take the steps that the decision asks for, until it says how to start. Raises Refusal."""
+    """Take the preparatory steps that `joining.decide` asks for, until it says how to start.
+
+    Returns the last observations and the final decision. Raises Refusal.
+    """
     seen = _observe(run, instance)
     end = time.monotonic() + run.waits.peers
     while True:
@@ -143,7 +147,8 @@ def _observe(run: Run[JoinOptions], instance: Instance) -> Observed:
         cluster=instance.cluster,
         data=str(instance.data),
         peer_url=instance.peer_url,
-        # A process that serves still has the data whose files were deleted.
+        # A running etcd still has its data open even if the files were deleted, so that counts as
+        # data too.
         holds_member=instance.holds_member or bool(next_start.find_data_obstacles(instance)),
         has_membership=state.has_membership,
         has_joined=state.has_joined,

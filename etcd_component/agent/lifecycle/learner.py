@@ -1,4 +1,8 @@
-"""A joining learner: its progress, and its promotion to a voter."""
+"""A joining learner: its progress, and its promotion to a voter.
+
+Patroni fails if it picks a learner. So a learner is hidden: it advertises a client URL that Patroni
+ignores (`etcd_api.hidden_urls`) until just before its promotion.
+"""
 
 from __future__ import annotations
 
@@ -115,7 +119,10 @@ def must_be_promoted(run: Run[JoinOptions], instance: Instance, client: EtcdClie
 
 
 def hide_until_promotion(run: Run[JoinOptions], instance: Instance) -> None:
-    """Hide a joining member from Patroni. For a declared learner, its settings decide that."""
+    """Hide a joining member from Patroni, unless it is declared as a permanent learner.
+
+    The configuration of a permanent learner already says whether it is hidden.
+    """
     if not run.options.learner:
         client_url.hide(instance.paths)
 
@@ -149,7 +156,8 @@ def promote(run: Run[JoinOptions], instance: Instance, session: Session) -> Inst
         _await_entries(instance, session, own.client_url or instance.client_url)
         client_url.reveal_until_boot(instance.paths)
         seen = _find_own_entry(instance, client) or own
-        # Somebody may have promoted it during the wait, and a voter restarts only behind the gate.
+        # Restart it only if it is still a learner. Somebody may have promoted it during the wait,
+        # and a voter must not restart without a health check of the cluster.
         if seen.is_learner and (seen.is_hidden or not seen.started):
             peer_port.announce(instance, session)
             readiness.restart_member(run, instance, client)

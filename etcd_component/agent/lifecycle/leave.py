@@ -163,8 +163,8 @@ def _await_quorum_without(session: Session, instance: Instance, turn: Turn) -> M
         others = observe.remaining_voters(session.client, members, own)
         return own, leaving.decide_leave(ObservedMember.from_entry(own), others)
 
-    # A member that is down needs no turn: its removal takes nothing from the quorum, and may even
-    # restore the cluster's health.
+    # Only a running member needs the cluster-wide restart lock (the turn). Removing a member that
+    # is down takes nothing from the quorum, and may even restore the cluster's health.
     if runs := systemd.is_active(instance.paths.unit):
         turn.take()
     for more in attempts(session.waits.leave):
@@ -185,7 +185,8 @@ def _transfer_leadership(session: Session, instance: Instance, own: Member) -> N
     def transfer() -> None:
         status = session.status()
         if status.leader == own.id:
-            # The endpoint is another voter, which was healthy a moment ago.
+            # Without a preferred successor, choose the session's endpoint: it is another voter, and
+            # was healthy a moment ago.
             successor = _find_preferred_successor(session, instance, own) or status.member_id
             leadership.transfer_leadership(session, own.client_url, successor)
             say(f"{instance.name}: handed the leadership over")

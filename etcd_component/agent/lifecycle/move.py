@@ -1,7 +1,9 @@
 """Commands `move-start` and `move`: a member follows its machine to a new address.
 
-`claim` has noted the move. All moved members are started before any waits for the quorum, so that
-`--parallel 1` works too.
+The command `claim` has already recorded the new address. `move-start` starts the member with a
+local proxy (the relay), through which it reaches peers whose listed addresses are outdated. `move`
+then waits for a quorum and updates the member list. All moved members are started before any waits,
+so that `pulumi up --parallel 1` works too.
 """
 
 from __future__ import annotations
@@ -120,7 +122,7 @@ def _is_moving(run: Run[MoveOptions], instance: Instance, state: NodeState) -> b
 def _is_rejoin_requested(run: Run[MoveOptions], state: NodeState) -> bool:
     """Return whether etcd_rejoin was raised, so that `join` may replace the member's data.
 
-    `join` finds the former member by its new URL.
+    The move is still needed then, because `join` finds the member to replace by its new URL.
     """
     return run.options.rejoin > state.rejoin_done
 
@@ -225,6 +227,7 @@ def _await_quorum(
 def _end(paths: Paths) -> None:
     relay.remove(paths)
     systemd.require("daemon-reload")
-    # Without the record of its start, the rollout restarts the member, which ends the relay.
+    # Delete the record of etcd's start, so that the command `rollout` restarts the member, which
+    # then runs without the relay.
     markers.forget_start(paths)
     markers.end_move(paths)

@@ -1,4 +1,8 @@
-"""A rejoin: a member that cannot run with its data keeps a copy and joins again."""
+"""A rejoin: a member that cannot run with its data moves it aside, and joins again without it.
+
+A user requests a rejoin by raising the counter `etcd_rejoin`. In a split brain, a side is a group
+of members that run as one cluster.
+"""
 
 from __future__ import annotations
 
@@ -194,9 +198,9 @@ def set_data_aside(
     cause: str,
     turn: Turn | None = None,
 ) -> None:
-    """Move the data to a copy. Everything that could fail is checked before.
+    """Move the data aside and keep it as a copy, after checking everything that could fail.
 
-    A member that still serves in its cluster needs the `turn`.
+    If the member still serves in its cluster, pass the cluster-wide restart lock as `turn`.
     """
     paths = instance.paths
     last_crash = crash.observe(instance, systemd.show(paths.unit))

@@ -45,15 +45,16 @@ def resume(run: Run[JoinOptions], instance: Instance, state: NodeState, session:
         watcher = learner.LearnerWatcher(instance, session.client, None)
         watch = None if state.has_joined else watcher.check
         if state.was_joining:
-            # Hide the learner here too, because releases up to 0.9 began a join with the real
-            # client URL.
+            # Hide the learner from Patroni here too, because releases up to 0.9 began a join with
+            # the real client URL.
             learner.hide_until_promotion(run, instance)
         readiness.start_member(run, instance, session.client, run.waits.start, watch)
     if learner.must_be_promoted(run, instance, session.client):
         members = session.client.members_or_none(instance.peer_url, 10) or ()
         session.choose(voter_urls(members, instance.peer_urls))
         instance = learner.promote(run, instance, session)
-    # A member that became a voter while it was hidden is restarted by its rollout, behind the gate.
+    # Stop hiding the client URL from Patroni. If etcd still runs with the hidden URL, the command
+    # `rollout` restarts it later, after a health check.
     client_url.end_hiding(instance.paths)
     run.result.member = "running"
     say(f"{instance.name}: runs, {bootstrap.query_role(instance, session.client)}")

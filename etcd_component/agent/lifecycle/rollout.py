@@ -117,7 +117,8 @@ class Rollout:
         if software.is_linked(paths, self.version) and start.is_up_to_date(paths, state):
             readiness.await_member(self.run, self.instance, self.client, self.run.waits.start)
             self.instance = peer_port.finish_change(self.instance, self._session)
-            # A boot or an interrupted run may have restarted it.
+            # Record the join and the peers even without a restart here, since a boot or an
+            # interrupted run may have restarted the member.
             readiness.record_joined(self.instance, self.client)
             say(f"{name}: up to date; no restart")
             if state.former_version:
@@ -133,7 +134,8 @@ class Rollout:
     def _waits_for_new_ca(self, state: NodeState) -> bool:
         """Restart a member whose CA has expired, and return whether peers still reject it.
 
-        Those peers restart in later rollouts, so only the last rollout can wait for the quorum.
+        Such peers get the new CA only in their own rollouts, which come later. So this rollout must
+        not wait for a quorum while they reject the member.
         """
         if not expired_ca.restart_if_locked_out(self.instance, state):
             return False

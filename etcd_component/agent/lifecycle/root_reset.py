@@ -1,4 +1,8 @@
-"""Resetting root's password to the stack's, for an adopted cluster whose password was lost."""
+"""Setting root's password to the stack's value, for an adopted cluster whose password was lost.
+
+If the etcd user of the scheduled backups or defragmentations can log in, it sets the password.
+Otherwise the member is restarted privately, so that only this program can use it as root.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The part of `join` that switches an adopted member from its former unit to ours."""
+"""The part of `join` that switches an adopted member from its former systemd unit to ours.
+
+The former unit belongs to the tool that managed etcd before, and a hand-back returns the member to
+that unit. The gate is the health check of the cluster before a member restarts.
+"""
 
 from __future__ import annotations
 
@@ -131,16 +135,17 @@ def _prepare(
     if run.options.snapshot:
         size = session.require_status().size
         snapshot.save(session, paths, instance.name, "adoption", "before-adoption.db", size)
-    # The former tool may have run since the claim.
+    # Copy the former files again: the tool that managed etcd before may have changed them since the
+    # command `claim` copied them.
     former_files.keep(paths, record)
     markers.accept_any_peer_name(paths)
 
 
 def _try_certificate(instance: Instance, client: EtcdClient, peers: Iterable[Member]) -> list[str]:
-    """Try our new certificate at each member, and return the errors of the silent ones.
+    """Try our new certificate at each member, and return a message for each that is silent.
 
-    Members that cannot be connected to are skipped, since the gate finds those. Raises Refusal if a
-    member rejects the certificate.
+    Members that accept no TCP connection are skipped, since the gate reports them. Raises Refusal
+    if a member rejects the certificate.
     """
     urls, silent = {instance.peer_url: instance.name}, []
     for member in peers:

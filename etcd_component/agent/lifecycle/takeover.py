@@ -18,7 +18,11 @@ if TYPE_CHECKING:
 def prepare_if_pending(
     run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session
 ) -> None:
-    """Let root log in, and take the snapshot before the adoption. Raises Refusal."""
+    """Reset root's password if needed, and take the snapshot before the adoption.
+
+    Does nothing unless this is a voter whose adoption from another stack is unfinished. Raises
+    Refusal.
+    """
     paths, options = instance.paths, run.options
     serves_logins = state.has_joined and instance.holds_member and not options.learner
     if not (options.adopt and serves_logins and state.is_taken_over):

@@ -1,4 +1,7 @@
-"""Command `claim`: run the preflight checks and claim the machine under one lock."""
+"""Command `claim`: run the preflight checks, install the agent, and record the owning stack.
+
+All of it happens under one lock. Other stacks then cannot change this monitor.
+"""
 
 from __future__ import annotations
 

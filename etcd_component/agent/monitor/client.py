@@ -31,7 +31,8 @@ def get(url: str) -> str:
             )
             login = _login()
         else:
-            # Without TLS the server is not authenticated, and nothing there needs the password.
+            # Send no password over plain HTTP: the server is not authenticated, and nothing there
+            # needs it.
             connection = http.client.HTTPConnection(host, port, timeout=_SECONDS)
             login = {}
         with contextlib.closing(connection):

@@ -45,7 +45,8 @@ def run(run: Run[FilesOptions]) -> None:
     desired = parse(run.stdin)
     if kind == "config" and not run.options.data:
         refuse("`files --kind config` needs --data")
-    # Record the names before writing the files, so that an interrupted run leaves none unknown.
+    # Record the names before writing the files, so that an interrupted run leaves no file that the
+    # list lacks.
     installed = own_files.names() | (desired.keys() - {STORE, ALERTS})
     own_files.record(installed)
     make_user(USER, "etcd-monitor")

@@ -37,7 +37,10 @@ def drop_in() -> Path:
 
 
 def require_at_start(data: Path) -> None:
-    """Have the unit require the disks behind links. Restarts nothing. Raises Refusal, OSError."""
+    """Make the unit require the disks that symbolic links on the data's path lead through.
+
+    systemd does not follow such links itself. Nothing is restarted. Raises Refusal, OSError.
+    """
     links = [path for path in map(Path, host.iter_visited_paths(data)) if path.is_symlink()]
     needed = [*(str(link.parent) for link in links), os.path.realpath(data)]
     text = _DROP_IN.format(paths=" ".join(f'"{path}"' for path in needed).replace("%", "%%"))

@@ -30,7 +30,11 @@ class FilesOptions(Options):
 
 
 class ServeOptions(Options):
-    """The options of `serve`. They are not read: a new value makes Pulumi run it again."""
+    """The options of `serve`.
+
+    The command ignores them. They exist so that a changed digest makes Pulumi run the command
+    again.
+    """
 
     of: Annotated[str, "a digest of the configuration"] = ""
     after: Annotated[str, "a digest of the certificates"] = ""

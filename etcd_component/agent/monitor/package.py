@@ -51,8 +51,9 @@ def _offered_version() -> str:
 def run(_: Run[Options]) -> None:
     """Install the package. Raises Refusal.
 
-    The package starts its own service, which needs no password, so it is disabled. A marker file
-    shows an interrupted installation, after which that service could start at the next boot.
+    The package comes with a service that would serve without a password, so that service is
+    disabled. If the run is interrupted before that, the marker file `INSTALLING` makes the next run
+    finish the work.
     """
     files.discard_temporary(CONFIGURATION, ".apt-")
     here = _installed_version()

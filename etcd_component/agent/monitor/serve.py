@@ -71,8 +71,8 @@ def complaints(text: str) -> str:
 def _apply_changes(unit: str, reloaded: Path) -> None:
     """Restart the unit if its file changed; reload it if the files at `reloaded` changed.
 
-    The servers reload targets and certificates by themselves. The checksums of both are saved last,
-    so the next run repeats an interrupted restart or reload.
+    The servers reload targets and certificates by themselves. The checksums of the unit file and of
+    `reloaded` are saved last, so the next run repeats an interrupted restart or reload.
     """
     path = RUN / f"{unit}.started"
     now = [files.sha256_of(UNITS / unit), _fingerprint(reloaded)]

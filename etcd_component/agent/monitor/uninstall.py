@@ -82,7 +82,7 @@ def _remove_data(*, remove: bool) -> str:
 
 
 def _remove_configuration() -> None:
-    """Remove the configuration, the claim last, so that an interrupted run can be repeated."""
+    """Remove the configuration. The owner file goes last, so an interrupted run can be repeated."""
     own_files.remove(own_files.names())
     for folders in own_files.FOLDERS.values():
         files.remove_if_empty(*(CONFIGURATION / folder for folder in folders))
