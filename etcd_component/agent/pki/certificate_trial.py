@@ -1,7 +1,8 @@
 """Testing new certificates against the running members before they are used.
 
-etcd trusts the CAs that it was started with, but serves a new certificate at once. So a connection
-that works with the current files must also work with the new ones.
+etcd serves a new certificate at once, but trusts only the CAs that it was started with. A
+certificate from another CA would therefore cut the member off from its peers. To prevent that, each
+connection that works with the current files must also work with the new ones.
 """
 
 from __future__ import annotations
@@ -46,8 +47,8 @@ _OUT_OF_DATE = "certificate expired"
 def await_validity(directory: Path) -> None:
     """Wait until the new certificates are valid by this machine's clock.
 
-    They are valid from the time of the machine that runs Pulumi, whose clock may be ahead. Raises
-    Refusal if the wait for the member's own certificate would be too long.
+    Their validity begins at the time of issue on the machine that runs Pulumi, whose clock may be
+    ahead. Raises Refusal if the wait for the member's own certificate would be too long.
     """
     own = max(_seconds_until_valid(directory / "server.crt"), default=0)
     if own > CLOCK_SECONDS:
@@ -81,8 +82,9 @@ def check_new_certificate(
     still need that CA.
     """
     paths = instance.paths
-    # In a repair, the present bundle may have been edited by hand. Only this member can have loaded
-    # it, so ignore dropped CAs and skip the test against this member.
+    # In a repair (a raised `etcd_repair`), the present CA bundle may have been edited by hand. Only
+    # this member can have loaded that bundle, so ignore dropped CAs and skip the test against this
+    # member.
     repairs = repair_is_requested(state, options)
     present = files.read_text(paths.pki / "ca.crt")
     drops = not repairs and bool(dropped_authorities(present, files.read_text(new / "ca.crt")))
@@ -177,7 +179,8 @@ def _connect_when_valid(present: Path, new: Path, url: str) -> ApiError | None:
     """Connect with the new files, retrying while they are not yet valid by the member's clock."""
     for _ in attempts(CLOCK_SECONDS, _PAUSE):
         error = _connect(new, url)
-        # If the member's CA has expired, the current files fail too.
+        # Stop retrying if the current files fail too. Then the member's CA may have expired, and
+        # waiting does not help.
         if not _is_out_of_date(error) or _connect(present, url):
             break
     return error

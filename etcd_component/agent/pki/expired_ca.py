@@ -1,8 +1,8 @@
 """Restarting a member that was started with a CA which has expired.
 
-etcd reads its CAs only when it starts, so such a member accepts no new connection: no client, no
-restarted peer, and no health check. A rolling restart is impossible, and would protect nothing.
-A CA that is not valid yet has the same effect, so it counts as one that expired long ago.
+etcd reads its CAs only when it starts, so such a member is "locked out": it accepts no new
+connection from a client, a restarted peer or a health check. It is therefore restarted at once,
+without a health check. A CA that is not valid yet has the same effect, so it is treated as expired.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 _NOTE = "former-ca"
-"""The name of a file beside a new bundle.
+"""The name of a file beside a new CA bundle.
 
-It has the expiry time of the former CA, followed by the inputs of the start that loaded that CA.
+It has the expiry time of the former CA, followed by `NodeState.started_with`, which identifies the
+start of etcd that loaded that CA.
 """
 
 

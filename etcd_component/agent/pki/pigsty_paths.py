@@ -1,6 +1,8 @@
-"""Command `pigsty-paths`: the files that Pigsty's other modules use on the nodes of etcd.
+"""Command `pigsty-paths`: provide the certificates at the paths where Pigsty expects them.
 
-They are copies, because a playbook that writes through a link would replace the member's own files.
+Pigsty's other modules read these files in /etc/etcd. They are copies and not links, because a
+playbook that writes through a link would replace the member's own files. Files that were there
+before are saved as "originals", and put back by `uninstall`.
 """
 
 from __future__ import annotations
@@ -36,7 +38,7 @@ _PIGSTYS = Paths("etcd")
 
 
 def install(run: Run[PigstyOptions]) -> None:
-    """Install the files, which follow the member's certificates from then on. Raises Refusal."""
+    """Install the copies, which are then updated with each new certificate. Raises Refusal."""
     paths, state = run.paths, node_state.read(run.paths)
     if not is_installed(paths):
         _refuse_taken(paths, state)
@@ -99,8 +101,8 @@ def uninstall(paths: Paths) -> None:
         _put_back(provided)
         files.remove(_note(paths))
     if not any(is_installed(Paths(cluster)) for cluster in clusters()):
-        # Delete the saved originals only after the checksum file. While that exists, a repeated run
-        # deletes every file that has no saved original.
+        # Delete the saved originals only after the checksum file. While the checksum file exists, a
+        # repeated run deletes every provided file that has no saved original.
         files.remove(*(_original_path(path) for path in provided if _is_original(path)))
 
 

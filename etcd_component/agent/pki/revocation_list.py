@@ -1,7 +1,7 @@
 """The revocation list that etcd reads: the stack's list, minus the certificates on hold.
 
-A credential rotation puts the former certificates on hold, so that they stay valid until the
-rotation ends.
+While a client's certificate is being replaced (a credential rotation), its former certificate is
+put "on hold": it is left off the list, so that it stays valid until the rotation ends.
 """
 
 from __future__ import annotations
@@ -26,7 +26,10 @@ _DECLARED = "declared.crl"
 
 
 def write(paths: Paths, directory: Path, declared: bytes, hold: Hold) -> None:
-    """Put the list into a directory of certificates. Raises Refusal."""
+    """Write the list `declared`, without the certificates in `hold`, to `directory`.
+
+    If any are left out, save the full list too, for `revoke_released`. Raises Refusal.
+    """
     present = files.read_bytes(paths.pki / _IN_USE)
     wanted = certificates.without_serials(declared, hold.serials, present)
     if wanted != declared:

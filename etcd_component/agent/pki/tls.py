@@ -63,7 +63,8 @@ def run(run: Run[TlsOptions]) -> None:
         trust = Trust(files.read_text(paths.configuration), files.read_text(paths.pki / "ca.crt"))
         refuse_unsafe_logins(state, trust, trust._replace(bundle=files.read_text(new / "ca.crt")))
         certificate_trial.await_validity(new)
-        # etcd may start during that wait and during the trial, which changes the state.
+        # Read the node's state again each time, because etcd may start during that wait or while
+        # the certificate is tested.
         restarts = _try_out(paths, node_state.read(paths), new, run.options)
         expired_ca.record_former_expiry(paths, node_state.read(paths), new)
         new.chmod(0o755)
@@ -77,14 +78,16 @@ def run(run: Run[TlsOptions]) -> None:
         raise
     _discard_unused(paths, former)
     if restarts:
-        # The process is still waiting for the others with the CA that it was started with.
+        # No cluster has formed yet, and etcd still waits for its peers with the former CA. Restart
+        # it, so that it loads the new CA.
         systemd.systemctl("try-restart", "--no-block", ALONE, paths.unit)
     there = (paths.pki / name for name in _NOTED if (paths.pki / name).exists())
     record_checksums(paths, "tls", there)
     pigsty_paths.refresh(paths)
     instance = Instance.find(paths)
     if instance and expired_ca.restart_if_locked_out(instance, node_state.read(paths)):
-        # The next steps may need a quorum, to remove a lost member or to add a new one.
+        # Wait for the restarted member, because the update's next steps may need a quorum to remove
+        # a lost member or to add a new one.
         readiness.wait_and_explain(instance, EtcdClient(paths.pki), run.waits.new_ca)
     revoked = f"; revoked: {', '.join(run.options.revoked)}" if run.options.revoked else ""
     if revoked and hold_file.read(paths).serials:
@@ -99,8 +102,9 @@ def _try_out(paths: Paths, state: NodeState, new: Path, options: TlsOptions) -> 
     """
     instance, present = Instance.find(paths), files.read_text(paths.pki / "ca.crt")
     is_same = present == files.read_text(new / "ca.crt")
-    # The CAs are unchanged during a move, and a trial would only wait for members at their former
-    # addresses. A first installation has nothing to test against.
+    # Skip the test in a first installation, which has nothing to test against. Also skip it while
+    # the members move to new addresses with the same CAs: it would only wait for members at their
+    # former addresses.
     if not present or (is_same and state.is_moving):
         return False
     if (

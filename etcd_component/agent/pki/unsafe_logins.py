@@ -1,4 +1,8 @@
-"""The guard against ordinary certificates becoming logins, for the commands `config` and `tls`."""
+"""The check that keeps ordinary certificates from logging in without a password.
+
+With `etcd_cert_logins`, etcd takes a certificate's common name for a user name. The commands
+`config` and `tls` refuse to combine that setting with a CA that was not made for it.
+"""
 
 from __future__ import annotations
 

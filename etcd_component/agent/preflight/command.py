@@ -73,7 +73,7 @@ USUAL_DATA = "/data/etcd"
 
 
 def run(run: Run[PreflightCommandOptions]) -> None:
-    """Check the specified instance, or each instance that has claimed this machine."""
+    """Check the instance in the options, or else each instance that is installed here."""
     checks = (firewall.own_ports,) if run.options.only_firewall else _CHECKS
     reports = [
         (each, collect_findings(each, checks))
@@ -131,7 +131,11 @@ def _describe_machine(subject: Subject) -> str:
 
 
 def list_subjects(options: PreflightOptions) -> list[PreflightOptions]:
-    """Return the options of the instances to check, completed from their claims."""
+    """Return the options of each instance to check.
+
+    Missing values come from the instance's claim, the file that records its stack, name, address,
+    ports and data directory on this machine.
+    """
     if options.data and options.name:
         return [options]
     found_options = []

@@ -1,4 +1,4 @@
-"""The preflight check that runs the probes and reports the causes that they reveal."""
+"""The preflight check that diagnoses faults from the measurements of `agent.probes`."""
 
 from __future__ import annotations
 

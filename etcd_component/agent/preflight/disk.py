@@ -60,8 +60,8 @@ def required_mounts(subject: Subject) -> Iterator[MachineFinding | MachineWarnin
         return
     is_member = subject.is_ours and subject.state.has_membership
     if is_member and not subject.options.adopt:
-        # Only warn: this step installs the guard that keeps etcd from starting without its disk.
-        # The later steps that need the disk refuse to run.
+        # Only warn, because the step that runs this check also installs the guard that keeps etcd
+        # from starting without its disk. The later steps that need the disk refuse to run.
         yield MachineWarning(str(missing))
     else:
         yield MachineFinding(missing.problem, missing.fix())

@@ -25,7 +25,7 @@ _RULE = re.compile(r"^(allow|deny)\w*\s+perm=(?:any|execute)\s+(.*?)\s+:\s+(.*?)
 def programs(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
     """Check that fapolicyd lets users other than root run etcd and the agent.
 
-    The exporter and the relay run the agent as such users.
+    The agent runs as such a user when it serves node metrics, and in the command `relay`.
     """
     if not _is_enforcing():
         return
@@ -49,7 +49,8 @@ def programs(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
         add=Manual(Action.OTHER, f"add {lines} to {CONFIGURATION}/{place}", name),
         restart=Command("systemctl restart fapolicyd", name),
     )
-    # An adopted member has run another program so far, so its running proves nothing about ours.
+    # An adopted member has run another etcd program so far, so a running member does not prove that
+    # ours may run.
     if etcd in denied and (subject.is_adopted or not subject.has_joined):
         yield MachineFinding(f"{problem}, so etcd would not start", fix)
     else:
@@ -70,7 +71,10 @@ def _rules_file(path: str) -> str:
 
 
 def _unpackaged_etcd(method: str) -> str:
-    """Return the directory or file of etcd; empty if it belongs, or may belong, to a package."""
+    """Return the path of etcd's program or its directory, if no package has installed it.
+
+    Return "" if the program belongs, or may belong, to a package.
+    """
     if method in {"archive", "upload"}:
         return f"{paths.VERSIONS}/"
     program = software.system_program("etcd") if method == "preinstalled" else None

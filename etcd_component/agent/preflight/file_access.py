@@ -1,4 +1,4 @@
-"""Checks of access: as etcd's user, on every path, and within the sandbox of its unit."""
+"""Checks that etcd can reach its files, as its own user and within its unit's sandbox."""
 
 from __future__ import annotations
 

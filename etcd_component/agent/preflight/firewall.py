@@ -1,6 +1,7 @@
 """Checks of this machine's firewall rules.
 
-They only warn, because a rule that they do not read may open the port.
+The checks only warn, because they read only ufw and firewalld, and a rule that they miss may open
+the port.
 """
 
 from __future__ import annotations

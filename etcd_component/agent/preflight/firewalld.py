@@ -28,7 +28,7 @@ _FIRST_PRIORITY = -32768
 _TCP = {"tcp", "6"}
 _MAC = re.compile(r"\w\w(:\w\w){5}")
 _BLOCKLISTS = {"block", "drop"}
-"""Zones whose sources are banned on purpose, and so are not counted as clients."""
+"""Zones whose sources are banned on purpose, so no advice is given to open a port in them."""
 
 
 class UnreadableError(Exception):
@@ -205,7 +205,7 @@ class Firewalld:
     """Evaluates a running firewalld, as it is now and as a reload or a reboot leaves it."""
 
     def __init__(self, default_zone: str) -> None:
-        """Prepare both configurations. Each listing is read once, when it is first needed."""
+        """Prepare the runtime and the permanent configuration, which are read when first needed."""
         self._runtime = _Configuration(default_zone)
         self._permanent = _Configuration(default_zone, "--permanent")
 
@@ -243,9 +243,9 @@ class Firewalld:
 
 
 def _options(denial: _Verdict, origin: PacketOrigin, ports: Sequence[int]) -> Iterator[str]:
-    """Yield the options that overrule a denial for one source.
+    """Yield the options of `firewall-cmd` that open the denied ports to one source.
 
-    They add no source to a zone, because that would change the caller's access to other ports.
+    They add rich rules. Adding the source to another zone would change its access to other ports.
     """
     yield f"--{denial.section.kind}={denial.section.name}"
     priority = f" priority={max(denial.priority, _FIRST_PRIORITY)}" if denial.priority else ""

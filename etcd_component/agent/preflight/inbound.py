@@ -15,10 +15,11 @@ SOURCE = "ADDRESS"
 
 
 class PacketOrigin(NamedTuple):
-    """Describes how a caller's packets arrive at this machine.
+    """How a caller's packets arrive at this machine.
 
-    An empty address is unknown. It matches each rule that allows some address, and no rule that
-    denies only some, so a port counts as closed only if it is closed to all.
+    An empty address means that the address is unknown. It matches every `allow` rule, but only the
+    `deny` rules for all addresses. So for an unknown caller, a port counts as closed only if it is
+    closed to everyone.
     """
 
     family: str

@@ -75,7 +75,7 @@ def programs(subject: Subject) -> Iterator[MachineFinding]:
 
 
 def age_program(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
-    """Check that `age_program`, which encrypts backups, is installed or can be installed."""
+    """Check that the program `age`, which encrypts backups, is installed or can be installed."""
     if not subject.options.needs_age or process.exists("age"):
         return
     problem = "encrypted backups need the program age, which is not installed"
@@ -92,7 +92,7 @@ def age_program(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
 
 
 def upload_directory(subject: Subject) -> Iterator[MachineFinding]:
-    """Check that the upload directory, which is the login's home, is not world-writable."""
+    """Check that the upload directory, which is the SSH user's home, is not world-writable."""
     here = Path.cwd()
     # Skip a home that root cannot enter: that is reported separately, before an upload.
     is_used = subject.options.method == "upload" and os.access(here, os.X_OK)

@@ -1,4 +1,4 @@
-"""The check of the units that depend on the member's."""
+"""The check for other systemd units that depend on the member's unit or conflict with it."""
 
 from __future__ import annotations
 

@@ -178,8 +178,8 @@ def source_address(subject: Subject) -> Iterator[MachineFinding | MachineWarning
     if not subject.has_joined or subject.moves_from:
         yield MachineFinding(problem, fix)
     elif options.peers:
-        # The certificate's names are passed only together with --peers. Without them, the warning
-        # could be false.
+        # Warn only if --peers is given. Otherwise the certificate's names are not passed either, so
+        # the warning could be false.
         yield MachineWarning(Text("{problem}; {fix}", problem=problem, fix=fix))
 
 

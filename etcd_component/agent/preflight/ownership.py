@@ -1,4 +1,7 @@
-"""Checks of ownership: the machine, the ports, the data directory and the unit."""
+"""Checks that no other instance or tool uses the machine, ports, data directory or unit.
+
+Each installed instance has a claim: a file that records its stack, name, ports and data directory.
+"""
 
 from __future__ import annotations
 
@@ -108,7 +111,8 @@ def other_claims(subject: Subject) -> Iterator[MachineFinding]:
 def _find_overlaps(subject: Subject) -> Iterator[MachineFinding]:
     """Check that no link or bind mount makes the data overlap with another of our directories.
 
-    The inventory and `data_conflicts` compare only names. A removal would delete both directories.
+    Removing one of two overlapping directories would delete the contents of both. The inventory's
+    validation and `data_conflicts` miss such an overlap, because they compare only the paths.
     """
     uses = {
         monitor_paths.read_value(monitor_paths.REAL_DATA): "the monitor's data",
@@ -169,8 +173,8 @@ def units(subject: Subject) -> Iterator[MachineFinding]:
     # must not block the repair.
     if subject.is_adopted or (subject.has_joined and not systemd.is_foreign(paths.unit_file)):
         return
-    # These methods may need the package, which brings its own unit. So our unit may hide that unit
-    # while it is unused.
+    # These installation methods may need the distribution's package, which brings its own unit. So
+    # our unit may override a unit of the same name, provided that it is unused.
     needs_package = options.method in {"package", "preinstalled"}
     found = unit_names.member_conflict(paths, may_hide_dormant=needs_package)
     if found is None and options.method == "package":
@@ -182,7 +186,8 @@ def units(subject: Subject) -> Iterator[MachineFinding]:
 def advise_on_running_etcd(subject: Subject) -> list[MachineFinding]:
     """Return the advice for a machine that fails its preflight because an etcd already runs.
 
-    The advice precedes the findings, whose fixes would stop that etcd or move its data.
+    The advice is printed before the findings, because following their fixes would stop that etcd or
+    move its data.
     """
     options = subject.options
     if options.adopt or subject.is_ours:

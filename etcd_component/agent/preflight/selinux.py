@@ -1,4 +1,8 @@
-"""Check of SELinux: `mv` keeps a file's label, and systemd may not run a user's files."""
+"""The check that SELinux lets systemd run a preinstalled etcd.
+
+A program that was moved from a home or temporary directory with `mv` keeps its label, and systemd
+may not run files with such a label.
+"""
 
 from __future__ import annotations
 

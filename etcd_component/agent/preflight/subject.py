@@ -1,4 +1,8 @@
-"""The instance to check, and what already exists on the machine."""
+"""The instance to check, and what already exists on the machine.
+
+An installed instance has a claim: a file that records its stack, name, address, ports and data
+directory. An instance's number is its `etcd_seq`, which is part of its name.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +45,7 @@ class Subject:
     holding: MachineUse | MachineFinding
     """Who uses the machine, or a finding if another instance occupies it."""
     succeeds: bool = False
-    """Whether the instance is installed for another stack, and is adopted from it."""
+    """Whether this stack adopts the instance from another stack that installed it."""
     differs_from_claim: bool = False
     """Whether the address, a port or the data directory is not the claimed one."""
     is_corrected: bool = False
@@ -89,7 +93,7 @@ class Subject:
 
     @property
     def replaces(self) -> bool:
-        """Whether the files of a former instance are removed first."""
+        """Whether this instance replaces one that never joined or was removed from its cluster."""
         return self.holding in {MachineUse.NEVER_JOINED, MachineUse.REMOVED}
 
     @property

@@ -92,7 +92,8 @@ def block(origin: PacketOrigin, ports: Sequence[int]) -> Block | None:
         return None
     listed = ",".join(map(str, closed))
     rule = f"allow proto tcp from {SOURCE} to any port {listed}"
-    # An unknown source may match any rule.
+    # The new rule must come before the rules that may match. If the source is unknown, that is any
+    # rule for the port.
     earlier = [
         each for port in closed for each in (matching[port] if origin.source else rules(port))
     ]

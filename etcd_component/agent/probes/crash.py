@@ -1,4 +1,4 @@
-"""Why etcd is down: a missing or full disk, or else what its own log says."""
+"""Finding out why etcd is down: a missing or full disk, or else the error in its log."""
 
 from __future__ import annotations
 
@@ -62,10 +62,10 @@ _DATA = re.compile(
     r"|tocommit|inconsistency|conflict with committed|permanently removed|another member"
     r"|cluster ID mismatch|^fenced: "
 )
-"""Evidence of damaged data.
+"""The patterns of errors that show damaged data.
 
-etcd mentions the WAL, a snapshot or the database in every error about those files, so those words
-alone prove nothing.
+They are specific, because etcd mentions the WAL, a snapshot or the database in every error about
+those files, even if the data is intact.
 """
 _PATH = re.compile(r"(?<![\w/])/[^\s:)]*")
 _OUR_SETTINGS = "/etc/etcd/"
@@ -95,13 +95,16 @@ class Crash:
     """The last error of an etcd that is down; empty if it is running or was stopped."""
 
     text: str = ""
-    """From the log: at most 300 characters."""
+    """The error message. One that comes from the log is cut to 300 characters."""
     is_disk_full: bool = False
     """If set, `text` names the full disk and the remedy instead of a log message."""
 
     @property
     def kind(self) -> str:
-        """`data`, `machine` (other data would not fix it) or `unknown`; empty without a crash."""
+        """Where the fault is: `data`, `machine` or `unknown`; empty without a crash.
+
+        A fault of the `machine`, such as a missing permission, is not caused by etcd's data.
+        """
         if not self:
             return ""
         # Match without the paths, because a directory's name may contain a word of the patterns.
@@ -183,7 +186,7 @@ def last_words(lines: Iterable[str]) -> str:
         elif _REPAIR_WARNING.search(line):
             repair_error = _value(line, "error")
         elif _FATAL.search(line) or _ERROR.search(line):
-            # The log line has more details than the panic that follows it.
+            # Keep this message instead of the panic that follows it, which has fewer details.
             error = _value(line, "error")
             if _REPAIR_FAILED in line and _MACHINE.search(repair_error):
                 error = repair_error

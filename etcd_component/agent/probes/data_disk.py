@@ -33,7 +33,8 @@ def observe(target: ProbeTarget) -> DataDisk:
     seen = _probe_listing(target.data)
     if seen.silence or seen.error or target.is_preflight:
         return seen
-    # Ask for systemd's view: in the sandbox of a timer, every disk is read-only.
+    # Read the mounts of PID 1: this process may run in the sandbox of a systemd service, where
+    # every disk looks read-only.
     mount = host.mount_of(Path(os.path.realpath(target.data)), "1")
     if mount and mount.options & {"ro", "emergency_ro"}:
         return replace(seen, read_only=mount.point)

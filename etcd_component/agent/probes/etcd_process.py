@@ -1,4 +1,4 @@
-"""The probe of etcd's process: whether it may run, and how close it is to its limits."""
+"""The probe of etcd's process: whether it is suspended, and how close to its limits it is."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def observe(target: ProbeTarget) -> EtcdProcess:
     if not unit.main_pid:
         return EtcdProcess(target.paths.unit, unit.active)
     process = host.PROC / str(unit.main_pid)
-    # A machine with both versions of control groups has the second one in a subdirectory.
+    # A machine with both cgroup v1 and v2 mounts v2 in the subdirectory `unified`.
     root = GROUPS / "unified" if (GROUPS / "unified").is_dir() else GROUPS
     group = root / _field(process / "cgroup", "0::/")
     limits = (as_number(_field(group / name, "")) for name in ("memory.high", "memory.max"))

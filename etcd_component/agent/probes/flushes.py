@@ -1,8 +1,8 @@
 """The probe of how long etcd's WAL flushes currently take.
 
-etcd's histogram covers the whole life of the process, so only its growth counts. The histogram
-lacks a flush that has not ended, and a starting etcd serves no metrics, so the probe also watches
-etcd's system calls.
+etcd's fsync histogram covers the whole life of the process, so the probe measures its growth. The
+histogram lacks a flush that has not ended, and a starting etcd serves no metrics, so the probe also
+watches etcd's system calls.
 """
 
 from __future__ import annotations
@@ -32,7 +32,10 @@ _ANSWER, _PAUSE = 1.0, 0.2
 
 
 def observe(target: ProbeTarget) -> Flushes:
-    """Watch flushes until one is quick or the time is up. A healthy member's first one is quick."""
+    """Watch etcd's flushes, and return their count and duration.
+
+    Stop at the first quick flush, so a healthy member is probed quickly, or when the time is up.
+    """
     unit = systemd.show(target.paths.unit) if target.is_member else None
     if unit is None or not unit.main_pid:
         return Flushes()
@@ -69,7 +72,8 @@ class _Log:
         before = self._metrics or self._client.metrics(self._target.client_url)
         if not before:
             return 0, 0.0
-        # An earlier request may have been lost, in an election or on a busy machine.
+        # Send a request on each call, unless a flush is running: an earlier request may have been
+        # lost in an election or on a busy machine.
         if not is_under_way:
             self._append(is_learner=bool(metric_in(before, "etcd_server_is_learner")))
         self._metrics = self._client.metrics(self._target.client_url) or before

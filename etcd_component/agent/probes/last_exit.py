@@ -1,4 +1,7 @@
-"""The probe of why etcd last ended. The journal keeps that after a restart, unlike the unit."""
+"""The probe of why etcd last exited.
+
+It reads the journal, because the unit's state loses that information at a restart.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +26,10 @@ if TYPE_CHECKING:
     from etcd_component.agent.probes.target import ProbeTarget
 
 _SETTLED = 10
-"""Seconds after the last exit from which a starting process counts as waiting, not failing."""
+"""Seconds after its last exit from which a starting etcd counts as waiting for its peers.
+
+Before that, it counts as still failing.
+"""
 _EXIT = re.compile(r"Main process exited, code=(\w+), status=(\d+)/(\S+)")
 _SUCCESS = re.compile(r": (Deactivated successfully|Succeeded)\.")
 _SYSTEMDS_OWN = 200

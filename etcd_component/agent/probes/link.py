@@ -1,4 +1,7 @@
-"""One new connection to a port of a member: its name, TCP, large packets, TLS and an answer."""
+"""Probing one port of a member with a new connection.
+
+The stages are the name lookup, the TCP handshake, large packets, TLS and etcd's answer.
+"""
 
 from __future__ import annotations
 
@@ -47,8 +50,8 @@ _SMALL_SEGMENTS = ((socket.IPPROTO_TCP, socket.TCP_MAXSEG, struct.pack("i", 536)
 _LEAST_TUNNEL = 1200
 """The smallest plausible MTU of a tunnel.
 
-If a lower limit is measured but real traffic passes, the cause is a filter against padded
-handshakes.
+A lower measured limit may come from a filter that drops the probe's padded SYN packets, so it
+counts only if a real request fails too.
 """
 _STALLED, _CLOSED = "stalled", "closed"
 
@@ -74,9 +77,9 @@ def probe_peer_port(peer: Peer, tls: ssl.SSLContext | None) -> Link:
 
 
 def _connect(peer: Peer) -> tuple[Link, tcp.Handshake]:
-    """Try all addresses of the peer, and return the best outcome.
+    """Try all addresses of the peer, and return the best link and its TCP handshake.
 
-    etcd also needs only one address that works.
+    The best outcome counts, because etcd also needs only one address that works.
     """
     url = urlsplit(peer.url)
     host, port = url.hostname or "", url.port or 0

@@ -103,7 +103,11 @@ def probe_links(
 def _with_own_view(
     network: Network, target: ProbeTarget, client: EtcdClient, listed: Sequence[Member]
 ) -> Network:
-    """Add what the member and its machine know about links that are blocked."""
+    """Return `network` with what the local member knows about its blocked links.
+
+    If all links are blocked and it has no leader, mark it as isolated. Otherwise list the peers to
+    which its existing connections still work.
+    """
     outward = [each for each in network.links if each.is_peer_port and each.name != target.name]
     blocked = [each.outcome in BLOCKED for each in outward]
     if target.is_preflight or not any(blocked):

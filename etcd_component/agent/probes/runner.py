@@ -1,4 +1,4 @@
-"""Runs probes side by side, so that one that is slow, hangs or fails costs only its own result."""
+"""Running probes in parallel, so that a hanging or failing probe does not affect the others."""
 
 from __future__ import annotations
 
@@ -34,7 +34,8 @@ def gather(
         except Exception as error:  # noqa: BLE001 - not even a bug may cost the other results
             errors[name] = readings.Unknown(name, f"{type(error).__name__}: {error}"[:200])
 
-    # Python waits for the threads of a pool when it exits, but not for daemons.
+    # Use daemon threads, so that a hanging probe cannot block the exit. Python would wait for the
+    # threads of a pool.
     threads = [threading.Thread(target=attempt, args=(name,), daemon=True) for name in probes]
     begun, limits = time.monotonic(), {**dict.fromkeys(probes, seconds), **(shorter or {})}
     for thread in threads:

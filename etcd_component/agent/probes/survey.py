@@ -77,5 +77,8 @@ def explain(paths: Paths, peers: str, symptom: str, scope: CauseScope = CauseSco
 
 
 def explain_run(run: Run, symptom: str, scope: CauseScope) -> str:
-    """Call `explain` with the paths and peers of a run. The command frame uses this."""
+    """Return the result of `explain` for the paths and peers of a run.
+
+    `runtime.frame` calls this when a command fails or times out.
+    """
     return explain(run.paths, getattr(run.options, "peers", ""), symptom, scope)

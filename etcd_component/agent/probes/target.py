@@ -1,4 +1,4 @@
-"""What the probes look at."""
+"""The instance that the probes examine."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class ProbeTarget:
     """The other members: as the update declares them, or else as the node last recorded them."""
     is_preflight: bool = False
     is_member: bool = True
-    """False in the preflight of a new member, since an etcd that runs here is then another one."""
+    """Whether an etcd that runs here is this instance. False in the preflight of a new member."""
 
     @classmethod
     def find(cls, paths: Paths, peers: str = "") -> ProbeTarget | None:

@@ -109,8 +109,9 @@ def _make_root(session: Session, *, enable: bool = True) -> None:
         session.call_with_retries("auth/enable", {})
 
 
-# The earlier steps of an update log in with the previous password. If a run is interrupted here,
-# the next update tries both passwords, and so can finish the change.
+# Changing root's password in the middle of an update is safe. The steps before this one log in with
+# the previous password. If the update is interrupted here, the next one tries both passwords, and
+# so can finish the change.
 def _change_password(options: AccessOptions, instance: Instance, session: Session) -> None:
     members = session.members()
     declared = [instance.name, *(peer.name for peer in parse_peers(options.peers))]

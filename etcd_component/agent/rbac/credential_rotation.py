@@ -1,7 +1,8 @@
-"""The commands that take a client from one login to the next, without a gap.
+"""The commands that replace a client's password without a moment in which it cannot log in.
 
-etcd has one password for each user. So the client uses an interim user, which has the new password
-already, while its own user's password changes. Standard input has root's logins, then the new ones.
+etcd has one password for each user. So while the password of its own user changes, the client logs
+in as a temporary "interim user", which has the new password already. Standard input has root's
+logins, followed by the clients' new logins.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
 def print_outdated_users(run: Run[AccountOptions]) -> None:
     """Print the users whose new password is not verified to be set. Raises Refusal."""
     session = _session(run)
-    # etcd checks no password while authentication is off.
+    # etcd checks no password while authentication is off, so every user then counts as outdated.
     names = [
         login["name"]
         for login in session.credentials.others
@@ -57,9 +58,10 @@ def admit_interim(run: Run[AccountOptions]) -> None:
 
 
 def retire(run: Run[RetireOptions]) -> None:
-    """Set the new passwords, then delete the given users and roles, even those on hold.
+    """End a rotation: set the new passwords, then delete the given users and roles.
 
-    Raises Refusal.
+    They are deleted even if they are on hold, which protects them from other commands during the
+    rotation. Raises Refusal.
     """
     options = run.options
     users = [validate_name("user", name) for name in options.users]
@@ -82,7 +84,8 @@ def _session(run: Run[AccountOptions]) -> Session:
 def _interim_name(session: Session, login: Mapping[str, str], present: Sequence[str]) -> str:
     """Return the first name for an interim user that is free or has the new password.
 
-    The interim users of earlier edits are skipped, because servers may still use their passwords.
+    The interim users of earlier password changes are skipped, because the client's machines may
+    still use their passwords.
     """
     names = (interim_user(login["name"], number) for number in itertools.count(1))
     return next(

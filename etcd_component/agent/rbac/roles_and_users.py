@@ -1,4 +1,9 @@
-"""Commands `declare`, `drop-role` and `drop-user`: manage roles and users in etcd."""
+"""Commands `declare`, `drop-role` and `drop-user`: manage roles and users in etcd.
+
+While a client's login is being replaced (a credential rotation), its former user and role are on
+"hold": they are not removed, and the user keeps its password. During a change of its password, the
+client logs in as a temporary "interim user" with the same roles.
+"""
 
 from __future__ import annotations
 
@@ -103,7 +108,8 @@ def _handle_unmanaged(
     declared = Names(options.users, options.roles)
     present = list_users_and_roles(session)
     present = present.excluding(hold.select_held(present))
-    # A restore brings back the user of a client that has changed to a password since the backup.
+    # Remove the certificate user of a client that has a password now. A restore brings that user
+    # back if the backup is older than the change.
     former = sorted({name + CERT_SUFFIX for name in options.users} & {*present.users})
     for name in former:
         apply_steps(session, [decide.drop_user(name)])
@@ -139,7 +145,7 @@ def validate_name(kind: str, name: str) -> str:
 
 
 def log_in(run: Run[AccountOptions], session: Session) -> None:
-    """Log in as root near this member. Raises Refusal if users must not change now."""
+    """Log in as root, preferably at this member. Raises Refusal if users must not change now."""
     instance = Instance.load(run.paths)
     split_brain.require_one_running(instance, "users and roles are not changed")
     session.choose_near(instance)
@@ -207,13 +213,15 @@ def set_user(session: Session, login: Mapping[str, str], roles: Sequence[str]) -
     if "password" not in login:
         account = {"name": name, "options": {"no_password": True}}
     elif user is not None and not session.token:
-        # etcd checks no password while authentication is off.
+        # etcd checks no password while authentication is off, so set the password without testing
+        # it.
         session.call_with_retries("auth/user/changepw", login)
     elif user is not None and not accepts_login(session, login):
         session.call_with_retries("auth/user/changepw", login)
         changes.append("password changed")
         if not accepts_login(session, login):
-            # etcd never accepts a password for a user that was created without one.
+            # Recreate the user: etcd never accepts a password for a user that was created without
+            # one.
             apply_steps(session, [decide.drop_user(name)])
             user = None
     if user is None:

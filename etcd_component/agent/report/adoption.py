@@ -1,4 +1,7 @@
-"""What another tool has changed on a machine whose member it used to manage."""
+"""Detecting changes that another tool has made to a member since this stack adopted it.
+
+That tool, such as an Ansible playbook, managed the member before, and may still be run.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,10 @@ if TYPE_CHECKING:
 
 
 def harmful_changes(paths: Paths, state: NodeState) -> Iterator[str]:
-    """Yield the other tool's changes that a repair undoes. Raises Refusal."""
+    """Describe each change that endangers the member. Raises Refusal.
+
+    Raising `etcd_repair` undoes these changes.
+    """
     record = state.adoption
     units = {
         record.unit if record and record.is_foreign and not record.awaits_switch else "",
@@ -48,7 +54,10 @@ def harmful_changes(paths: Paths, state: NodeState) -> Iterator[str]:
 
 
 def harmless_changes(paths: Paths, state: NodeState) -> Iterator[str]:
-    """Yield the changes to former files, which the member no longer uses. Raises Refusal."""
+    """Describe each change to the other tool's files, which the member no longer uses.
+
+    Raises Refusal.
+    """
     record = state.adoption
     if record is None or not record.is_foreign or record.awaits_switch:
         return

@@ -60,7 +60,7 @@ if TYPE_CHECKING:
 
 _MOUNT_SECONDS = 4.0
 _BRIEF_SECONDS = 2.0
-"""The timeout of the probes in a preview, which gives a node four seconds in all."""
+"""The timeout of the probes in a Pulumi preview, which waits only four seconds for a node."""
 
 
 def run(run: Run[FactsOptions]) -> None:

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 
 def run(run: Run[MetricsOptions]) -> None:
-    """Print the metrics, or save them for the listener and for node_exporter."""
+    """Print the metrics, or save them for `serve-metrics` and for node_exporter."""
     instance = Instance.load(run.paths)
     text = collect(instance)
     if run.options.save:
@@ -83,7 +83,7 @@ def collect(instance: Instance) -> str:
     synchronized = clock.is_synchronized()
     if synchronized is not None:
         exposition.gauge("clock_synchronized", synchronized)
-    # This must be the last line: the listener takes the labels from it.
+    # This must be the last line: `serve-metrics` takes the labels from it.
     exposition.gauge("written_timestamp_seconds", int(time.time()))
     return exposition.text
 

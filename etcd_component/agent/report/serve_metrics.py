@@ -1,7 +1,7 @@
 """Command `serve-metrics`: serve the saved metrics to one connection, as an unprivileged user.
 
-systemd starts this process for each scrape, so it imports as little as possible, and __main__ runs
-it without the frame.
+systemd starts this process for each scrape, so it must start quickly. It imports as little as
+possible, and `__main__` calls it directly, without the option parsing of `runtime.frame`.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _LAST = "etcd_node_written_timestamp_seconds{"
 
 
 def run(run: Run) -> None:
-    """Serve the metrics if __main__ did not recognize the command line."""
+    """Serve the metrics. Called only if `__main__` has not taken its shortcut to `serve`."""
     serve(run.options.cluster)
 
 

@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     """Takes a line of the report."""
 
 _SECONDS = 20.0
-"""The timeout of each part: enough to wait for this member, and then for its peers."""
+"""The timeout of each section of the output: enough to wait for this member, then its peers."""
 
 
 def run(run: Run) -> None:
@@ -104,7 +104,11 @@ def _describe(paths: Paths) -> bool:
 
 
 def _print_parts(parts: Mapping[str, Callable[[_Put], bool]]) -> bool:
-    """Print the lines of all parts, also if one hangs. Returns whether all report health."""
+    """Run the parts in parallel and print their lines, even if one of them hangs.
+
+    Each part returns whether what it has checked is healthy. Return whether all parts finished and
+    returned True.
+    """
     lines: dict[str, list[str]] = {name: [] for name in parts}
     running = {name: partial(part, lines[name].append) for name, part in parts.items()}
     results, unknown = runner.gather(running, _SECONDS)

@@ -1,6 +1,7 @@
 """Command `restore-source`: list the backups and kept data that this node could restore.
 
-The Pulumi program chooses among the lists of all nodes.
+Kept data is a copy that an earlier restore, rejoin or removal has left in the data directory. A
+target is a place where backups are stored. The Pulumi program chooses among the lists of all nodes.
 """
 
 from __future__ import annotations

@@ -2,8 +2,7 @@
 
 A reading holds the keys and logins that one stopped member had. The Pulumi program passes the
 readings to the seed, the member that gets the backup's data. The readings may hold passwords, so
-these commands do not run as steps of an update, whose input and output are stored in Pulumi's
-state.
+these commands do not run as Pulumi resources, whose input and output are stored in the state.
 """
 
 from __future__ import annotations
@@ -71,7 +70,8 @@ def read(instance: Instance, state: NodeState, number: int) -> MemberReading:
     member = instance.real / "member"
     try:
         if not member.exists():
-            # An interrupted switch may have set the member's data aside.
+            # An interrupted `restore-switch` may have moved the member's data aside, so read that
+            # copy.
             copies = restore_progress.former_data(instance, range(number, number + 1))
             member = max(copies, default=member)
         return _read_member_directory(instance, state, member)

@@ -1,4 +1,4 @@
-"""What is left of the cluster that a restore replaces."""
+"""Finding the running members and the highest revision of the cluster that a restore replaces."""
 
 from __future__ import annotations
 
@@ -41,5 +41,5 @@ def highest_counter(instance: Instance, client: EtcdClient, peers: str) -> int:
         with contextlib.suppress(database_file.Damaged, OSError):
             database = database_file.read(kept.database(directory))
             seen += (database.revision, database.index)
-    # A damaged file may hold any number.
+    # Ignore implausibly large numbers, which may come from a damaged file.
     return max(number for number in seen if number < 1 << 53)

@@ -1,7 +1,8 @@
 """`backup-replaced`: back up the data that a restore is about to replace, in every attempt.
 
-While the cluster serves, the seed takes a snapshot from any member. Without a quorum etcd gives
-none, and the members may differ, so each one stores its own `db` file.
+While the cluster serves, the seed (the member that gets the restored data) takes a snapshot from
+any member. Without a quorum etcd gives no snapshot, and the members' data may differ, so each
+member stores its own `db` file.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Keeping logins valid through a restore, which brings back the backup's users and passwords."""
+"""Keeping logins valid through a restore, which brings back the backup's users and passwords.
+
+A scope is the key prefix of one Patroni cluster. While a client's login is being replaced (a
+credential rotation), its former user is on "hold" and must stay valid, and it may log in as a
+temporary "interim user".
+"""
 
 from __future__ import annotations
 
@@ -30,7 +35,11 @@ def read_needed(database: Path, prefixes: Collection[str], hold: Hold) -> list[E
 def select_needed(
     logins: Collection[EtcdLogin], prefixes: Collection[str], hold: Hold
 ) -> list[EtcdLogin]:
-    """Return the users on hold, and all others, declared or not, that may write these scopes."""
+    """Return the logins that must survive the restore.
+
+    These are the users on hold, and all other users, declared or not, that may write to a scope in
+    `prefixes`.
+    """
     held = [login for login in logins if hold.keeps_user(login.name)]
     return [*held, *writers((login for login in logins if login not in held), prefixes)]
 

@@ -35,9 +35,10 @@ _OLD_KEYS = "old-keys.json"
 
 
 def save_old_keys(scratch: Path) -> None:
-    """Save Patroni's keys in the restored data to a file, for the switch.
+    """Save Patroni's keys in the restored data to a file, for `carry_over_keys`.
 
-    The scan thus runs while the cluster still serves. Raises NotRestorable, OSError.
+    This moves the scan of the database out of the downtime: the cluster still serves. Raises
+    NotRestorable, OSError.
     """
     try:
         found = patroni_keys.read(kept.database(scratch / "member"))
@@ -49,7 +50,8 @@ def save_old_keys(scratch: Path) -> None:
 def _take_old_keys(scratch: Path) -> dict[str, str]:
     """Return Patroni's keys in the restored data, and delete the file that cached them.
 
-    The edit that follows makes the file outdated, so a repeated switch scans the database again.
+    The caller then edits the keys, which makes the file outdated. Without it, a repeated
+    `restore-switch` scans the database again.
     """
     noted = files.read_text(scratch / _OLD_KEYS)
     files.remove(scratch / _OLD_KEYS)

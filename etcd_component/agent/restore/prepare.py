@@ -1,4 +1,7 @@
-"""`restore-prepare`: restore a backup beside the data, while the cluster still serves."""
+"""`restore-prepare`: restore a backup beside the data, while the cluster still serves.
+
+A later step, the switch (`steps.switch`), replaces the member's data with the result.
+"""
 
 from __future__ import annotations
 
@@ -85,7 +88,8 @@ def run(run: Run[PrepareOptions]) -> None:
         with files.scratch_directory(paths.backup_work) as work:
             _prepare(run, instance, state, work)
     except Refusal:
-        # A full disk must neither hide the reason nor keep the member stopped.
+        # Ignore a failed cleanup, as on a full disk. It must neither hide the original error nor
+        # keep the member stopped.
         with contextlib.suppress(OSError, Refusal):
             restore_progress.discard_scratch(instance)
         if options.source == OWN:
@@ -94,7 +98,10 @@ def run(run: Run[PrepareOptions]) -> None:
 
 
 def _require_same_request(run: Run[PrepareOptions], instance: Instance, state: NodeState) -> None:
-    """Raise Refusal if `from` was changed after the switch, since it would be ignored."""
+    """Raise Refusal if `from` in `etcd_restore` was changed after the switch.
+
+    The data has been replaced already, so the change would be ignored.
+    """
     options, request = run.options, state.restore_request
     if request and request.number == options.number and request.digest != options.request:
         refuse(
@@ -132,7 +139,7 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
                 version=contents.version,
             )
         )
-    # The same disk may hold the scratch directory of the verification.
+    # Require space for two copies, because `verify` may restore its own copy on the same disk.
     source.require_space(instance.real, _DATABASES * contents.size)
     with refusing(NotRestorable, f"{snapshot.name} cannot be restored", "No changes were made"):
         keys = verify(run, snapshot.file, contents.revision, snapshot.options)
@@ -145,8 +152,8 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
         chown_to_etcd(scratch)
         _set_logins(run, instance, scratch, known)
         patroni.save_old_keys(scratch)
-    # Sync the data before writing the marker. If a crash left the marker without the data, the
-    # switch would take the former data for the restored data.
+    # Sync the data before writing the marker file that records it as prepared. If a crash left the
+    # marker without the data, the switch would mistake the former data for the restored data.
     files.synchronize_tree(scratch)
     uploaded = str(Path.cwd() / options.file) if options.file else ""
     prepared = Prepared(options.number, snapshot.name, contents.revision, snapshot.taken, uploaded)
@@ -249,7 +256,8 @@ def _restore(
     scratch = restore_progress.reserve_scratch(instance, number)
     files.discard(scratch)
     name, url = instance.name, instance.new_peer_url
-    # Give the cluster a new ID, so that former members that still run are ignored and fenced.
+    # Give the cluster a new ID. Members of the former cluster that still run are then ignored, and
+    # their fence service stops them.
     token = lineage_of(instance.paths, state).token(number, secrets.randbelow(VARIANTS))
     done = run_program(
         *(str(instance.paths.current / "bin" / "etcdutl"), "snapshot", "restore"),

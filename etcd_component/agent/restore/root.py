@@ -43,13 +43,17 @@ _FOR_EDITS = (
     *("--heartbeat-interval=10", "--election-timeout=100"),
     *("--quota-backend-bytes=-1", "--max-txn-ops=100000", "--max-request-bytes=67108864"),
 )
-"""Flags with which etcd elects itself at once, and refuses nothing that the member accepted."""
+"""Flags with which etcd elects itself at once, and has no quota or tight request limits.
+
+The temporary etcd must accept every value that the real member has accepted.
+"""
 
 
 def save_certificate(data: Path, root: Mapping[str, str]) -> None:
-    """Save the temporary etcd's `certificate` and `key` from `root` beside the restored data.
+    """Save a TLS certificate and key for the temporary etcd beside the restored `data`.
 
-    No other etcd trusts this certificate. `open_session` and `set_password` use it.
+    `root` has them as `certificate` and `key`. No other etcd trusts this certificate.
+    `open_session` and `set_password` use it.
     """
     work = data / _WORK
     files.discard(work)

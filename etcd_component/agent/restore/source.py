@@ -1,4 +1,4 @@
-"""Fetch and decrypt the snapshot to restore."""
+"""Fetching and decrypting the snapshot to restore. A target is a place that stores backups."""
 
 from __future__ import annotations
 

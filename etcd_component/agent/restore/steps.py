@@ -1,7 +1,7 @@
-"""`restore-stop`, `-switch`, `-reset`, `-clean`: from the former data to the restored data.
+"""Commands `restore-stop`, `-switch`, `-reset` and `-clean`, which replace the members' data.
 
 Until a member serves the restored data, the restore can be given up. All members then continue with
-their former data.
+their former data. Each restore has a number, and marker files on the node record its progress.
 """
 
 from __future__ import annotations
@@ -64,7 +64,8 @@ def _stop(instance: Instance) -> None:
 def switch(run: Run[SwitchOptions]) -> None:
     """Start this member with the restored data, as a cluster of its own. Raises Refusal.
 
-    If it does not start, its former data is put back, but not started: another run may succeed.
+    If it does not start, its former data is put back. The member stays stopped, because another
+    attempt at the restore may succeed.
     """
     instance, number = Instance.load(run.paths), run.options.number
     paths, state = run.paths, node_state.read(run.paths)
@@ -181,7 +182,7 @@ def _forget_membership(paths: Paths) -> None:
 def give_up(
     run: Run[PeerOptions], instance: Instance, state: NodeState, client: EtcdClient
 ) -> None:
-    """Return to the former data, because the stack has dropped a restore that was begun.
+    """Return to the former data, because `etcd_restore` was deleted during a restore.
 
     Raises Refusal if another member serves the restored data, or may do so: two clusters must never
     run.
@@ -189,7 +190,8 @@ def give_up(
     number = run.options.restored
     if state.is_past_restore(number):
         return
-    # Only a declared peer must answer. Machines that are marked as lost are not in --peers.
+    # Require an answer only from the peers in --peers, which omits the machines that have
+    # `etcd_lost`.
     declared = parse_peers(run.options.peers) if state.is_stopped_for_restore else []
     for peer in instance.known_peers(run.options.peers):
         members = client.members_or_none(peer.url)

@@ -1,4 +1,4 @@
-"""The data of a member that survived when the quorum is lost for good."""
+"""Copying a surviving member's data as the source of a restore, after the quorum is lost."""
 
 from __future__ import annotations
 
@@ -31,8 +31,9 @@ _START_SECONDS = 30
 def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Snapshot:
     """Stop this member and copy its database. Raises Refusal.
 
-    Refuse if the cluster has a leader, or another survivor has newer data. A cluster that a restore
-    has replaced is allowed to have a leader, since only another restore can bring its data back.
+    Refuse if the cluster has a leader, or another survivor has newer data. A leader is allowed if
+    an earlier restore has replaced this member's cluster, since only another restore can bring that
+    cluster's data back.
     """
     client = EtcdClient(instance.paths.pki, SHORT)
     name, database = instance.name, instance.data / "member" / "snap" / "db"

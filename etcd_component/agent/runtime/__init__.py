@@ -1,1 +1,1 @@
-"""The frame in which every command runs, and the files that record this machine's state."""
+"""The code that runs every command of the agent, and the files that record this machine's state."""

@@ -32,7 +32,10 @@ class Claim:
     real_data: str
     """The data directory with links resolved; empty if it was not recorded."""
     terms: str = ""
-    """The --terms of `claim`, which later commands use too. If empty, the file omits the line."""
+    """The option --terms of the command `claim`, which selects the wording of messages.
+
+    Later commands use it too. If empty, the file omits the line.
+    """
 
     def __str__(self) -> str:
         """Return the text of the claim file."""

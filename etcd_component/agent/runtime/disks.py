@@ -1,4 +1,4 @@
-"""What is on this machine's disks, and the check before a large file is written to one."""
+"""The usage of this machine's disks, and the check of free space before a large file is written."""
 
 from __future__ import annotations
 
@@ -47,7 +47,10 @@ def is_full(instance: Instance) -> bool:
 
 
 def members_on(directory: Path, without: str = "") -> tuple[Footprint, ...]:
-    """Return the footprints of the members on a directory's disk, except cluster `without`."""
+    """Return the database size, WAL size and quota of each member on a directory's disk.
+
+    The member of the cluster `without` is left out.
+    """
     device = _device(directory)
     return tuple(
         Footprint(

@@ -20,7 +20,7 @@ from etcd_component.shared.machine.owner_file import OWNER_FILE
 from etcd_component.shared.values.parsing import first_group
 
 CURRENT = "0.3"
-"""A format has the name of the first release that wrote it."""
+"""The format that this release writes. A format is named after the first release that wrote it."""
 _SHELL, _UNMARKED = "0.1", "0.2"
 """The formats of releases 0.1 (a shell script) and 0.2, which wrote no `format=` line."""
 _KNOWN = (_UNMARKED, CURRENT)
@@ -53,7 +53,8 @@ def data_to_check(options: Options) -> Path | None:
 
 def require_known_data(data: Path) -> None:
     """Raise Refusal if a data directory has an unknown format."""
-    # Reading below an automount without its disk would block.
+    # Skip the check if the disk is not mounted, because reading below an automount without its disk
+    # would block.
     if not mounts.find_missing(data, seconds=mounts.BRIEF):
         _require_known(data, _read_format(data / OWNER_FILE))
 
@@ -71,7 +72,7 @@ def require_known_on_monitor(options: Options) -> None:
 
 def is_of_first_release(directory: Path) -> bool:
     """Return whether an instance's directory has files of release 0.1, which `claim` converts."""
-    # A claim does not rule out 0.1, because release 0.2 claimed such machines.
+    # Ignore the claim file here: release 0.2 also wrote one on machines that kept the files of 0.1.
     return bool(first_release_owner(directory)) or files.has_content(directory / "seat.yaml")
 
 
@@ -81,7 +82,10 @@ def first_release_owner(directory: Path) -> str:
 
 
 def _may_convert(options: Options) -> bool:
-    """Return whether this is the preflight or the claim of the stack that owns the instance."""
+    """Return whether the command may run on files of release 0.1, in order to convert them.
+
+    Only `preflight` and `claim` may, and only for the stack that owns the instance.
+    """
     if not (isinstance(options, PreflightOptions) and options.owner):
         return False
     own = paths.Paths(options.cluster)

@@ -1,4 +1,8 @@
-"""The frame of every run: command line, locks, time limit and error messages."""
+"""The code around every command (the frame): command line, locks, time limit and errors.
+
+A step is a command that `pulumi up` runs. A machine is claimed if a file on it names the stack and
+the instance that own it, which keeps other stacks from changing it.
+"""
 
 from __future__ import annotations
 
@@ -101,11 +105,11 @@ class Program(NamedTuple):
     require_known_format: Callable[[Options], None] = lambda _: None
     """Raises Refusal if the machine has files of a release whose format is unknown."""
     recorded_terms: Callable[[Any], str] = lambda _: ""
-    """Takes a run's options, and returns the --terms that the machine was claimed with."""
+    """Takes a run's options, and returns the --terms (the wording of messages) in the claim."""
     require_disks: Callable[[Run[Any]], None] = lambda _: None
     """Raises Refusal if a command would change a claimed machine while a disk is missing."""
     explain: str = ""
-    """The function that adds the cause to a step's symptom, written like `Subcommand.module`."""
+    """The function that diagnoses why a step failed, in the format of `Subcommand.module`."""
     around: Callable[[Run[Any]], contextlib.AbstractContextManager[Any]] = contextlib.nullcontext
     """The context in which the function of an authorized command runs."""
 

@@ -1,6 +1,7 @@
 """The file with this member's hold: the former logins and certificates that stay valid.
 
-The Pulumi program places a hold during a credential rotation.
+The Pulumi program places a hold while it replaces a client's password or certificate (a credential
+rotation), and lifts it once the client uses the new ones.
 """
 
 from __future__ import annotations
@@ -62,8 +63,9 @@ def reduce_to(paths: Paths, rest: Hold) -> None:
 def drop_if_outdated(paths: Paths, options: NodeOptions) -> None:
     """Delete a hold that was placed before a rejoin, a repair or a restore.
 
-    An update with one of these first places the hold again if it still applies. A hold with older
-    counters has therefore been lifted, and this machine has missed that.
+    The file stores the numbers of those three operations. An update that raises one of them first
+    places the hold again, with the new numbers, if it still applies. A hold with other numbers has
+    therefore been lifted, and this machine has missed that.
     """
     if paths.hold.exists() and _document(paths).get("counters") != _counters(options):
         files.remove(paths.hold)

@@ -1,4 +1,8 @@
-"""Installing the running program, with its launcher and compiled byte code."""
+"""Installing the running agent on this machine.
+
+The installed file is a shell script that finds a Python (`launcher`), followed by a zip archive
+with the source and its byte code.
+"""
 
 from __future__ import annotations
 
@@ -100,8 +104,9 @@ def _pack_with_byte_code(start: bytes, sources: dict[str, bytes]) -> bytes:
     with zipfile.ZipFile(packed, "w", zipfile.ZIP_STORED) as archive:
         for name, source in sources.items():
             code = importer.compile_module(name, source)
-            # The flag says that Python does not check the hash of the source. That hash stays zero,
-            # because some Pythons of RHEL cannot compute it in FIPS mode.
+            # The flags (1) mark an unchecked hash-based .pyc, so Python never compares the hash of
+            # the source. That hash stays zero, because some Pythons of RHEL cannot compute it in
+            # FIPS mode.
             head = importlib.util.MAGIC_NUMBER + struct.pack("<IQ", 1, 0)
             byte_code = head + marshal.dumps(code)
             for entry, content in ((name, source), (f"{name}c", byte_code)):

@@ -1,6 +1,7 @@
-"""Keeps the reason why a step of an update was refused, for `etcd-cluster status`.
+"""Saving the reason why a step of an update was refused, for `etcd-cluster status`.
 
-Pulumi's state has no trace of a failed step, so a refused update would pass for an interrupted one.
+Pulumi's state has no trace of a failed step, so without this file the status could not tell a
+refused update from an interrupted one.
 """
 
 from __future__ import annotations
@@ -22,7 +23,10 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 _SAME_UPDATE_SECONDS = 60
-"""Seconds for which other steps keep a refusal, because they may belong to the same update."""
+"""Seconds for which other steps do not delete a saved refusal.
+
+Within that time they may belong to the same update as the refused step.
+"""
 _MAX_LENGTH = 1000
 
 

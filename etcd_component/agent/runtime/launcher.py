@@ -1,7 +1,7 @@
 """The shell script at the start of the installed program, which finds a Python at each run.
 
-An upgrade of the system may remove or break the Python that installed the program. The script is
-part of the program's file, so units and fapolicyd's rules need no other path.
+A fixed interpreter would not do, because an upgrade of the system may remove or break it. The
+script is part of the program's file, so systemd units and fapolicyd's rules need only one path.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from etcd_component.shared.machine.python import INSTALL_PYTHON, MINORS, TRIAL
 if TYPE_CHECKING:
     from pathlib import Path
 
-# The dash in the first line is needed: `formats` in every release takes a monitor's program that
-# begins with a plain `#!/bin/sh` line for that of release 0.1.
+# The dash in the first line is needed. In every release, `formats` treats an installed
+# `etcd-monitor` that begins with a plain `#!/bin/sh` line as the shell script of release 0.1.
 _SCRIPT = """\
 #!/bin/sh -
 run_with() {{

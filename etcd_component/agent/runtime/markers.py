@@ -1,6 +1,7 @@
 """The writers of an instance's marker files. `node_state` reads them.
 
-Each change is on the disk when its function returns. A failed write raises Refusal.
+A marker is a small file on the node in which an operation records its progress. Each change is on
+the disk when its function returns. A failed write raises Refusal.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 ADOPTION_FORMAT = 1
 SAFEGUARD_OFF = "safeguard=false\n"
 VERSION_HEADING = "# Of etcd "
-"""The first line of the saved configuration during a version change, followed by the version."""
+"""The text before the version in the first line that `begin_version_change` saves."""
 
 
 # ---- membership
@@ -47,7 +48,7 @@ def note_identity(paths: Paths, identity: str) -> None:
 
 
 def forget_identity(paths: Paths) -> None:
-    """Accept data of any member from now on."""
+    """Delete the recorded IDs, so that the data of any member is accepted from now on."""
     files.remove(paths.identity)
 
 
@@ -63,7 +64,7 @@ def note_left(paths: Paths, peers: Iterable[Peer]) -> None:
     """
     files.atomic_write(paths.left, _lines(peers))
     # The order matters: a repeated run does nothing once the membership file is gone, so the
-    # markers before it must be deleted first.
+    # markers `rejoined` and `bootstrapping` must be deleted before it.
     files.remove(paths.rejoined, paths.bootstrapping, paths.membership, paths.known_peers)
 
 
@@ -101,7 +102,11 @@ def _lines(peers: Iterable[Peer]) -> str:
 
 
 def begin_hiding(paths: Paths, *, awaits_promotion: bool) -> None:
-    """Hide the client URL until the member's promotion, or else until its next rollout."""
+    """Hide the client URL until the member's promotion, or else until its next rollout.
+
+    `member.installation.client_url` explains the hiding. A rollout is the rolling restart of an
+    update.
+    """
     files.atomic_write(paths.hidden, "until its promotion\n" if awaits_promotion else "")
     files.remove(paths.revealed)
 
@@ -121,7 +126,7 @@ def end_hiding(paths: Paths) -> None:
 
 
 def note_in_use(paths: Paths, *, safeguard: bool) -> None:
-    """Record that the stack uses the instance, and whether its safeguard is on."""
+    """Record that the stack uses the instance, and whether `etcd_safeguard` blocks its removal."""
     files.atomic_write(paths.guard, "safeguard=true\n" if safeguard else SAFEGUARD_OFF)
 
 
@@ -285,13 +290,16 @@ def note_replaced(paths: Paths, replaced: Replaced) -> None:
 
 
 def note_members_seen(paths: Paths, members: Iterable[Seen]) -> None:
-    """Record the member list, so that the fence knows which members to query."""
+    """Record the member list, for the fence service to query.
+
+    The fence stops this member if the others show that it has missed a restore.
+    """
     entries = [member._asdict() for member in members]
     files.atomic_write(paths.members_seen, f"{json.dumps(entries)}\n")
 
 
 def note_left_behind(paths: Paths, peers: Iterable[Peer]) -> None:
-    """Record the members that restores left behind, as the stack knows them."""
+    """Record the former members that, according to the stack, have missed a restore."""
     if text := _lines(peers):
         files.atomic_write(paths.left_behind, text)
     else:
@@ -302,7 +310,7 @@ def note_left_behind(paths: Paths, peers: Iterable[Peer]) -> None:
 
 
 def note_adoption(paths: Paths, record: NodeAdoption) -> None:
-    """Record what is adopted, and how far that has come."""
+    """Record the running etcd that this stack adopts, and the stage of the adoption."""
     text = json.dumps({"format": ADOPTION_FORMAT, **asdict(record)}, indent=1)
     files.atomic_write(paths.adoption, f"{text}\n")
 
@@ -323,13 +331,16 @@ def require_peer_names(paths: Paths) -> None:
 
 
 def _files_of_stack(paths: Paths) -> tuple[Path, ...]:
-    """Return the files that only matter to the stack that wrote them. The claim comes last."""
+    """Return the files that only matter to the stack that wrote them.
+
+    The claim, which names that stack, comes last.
+    """
     counters = (paths.rejoined, paths.rejoin_begun, paths.repaired)
     return (*counters, paths.desired_access, paths.left_behind, paths.guard, paths.claim)
 
 
 def begin_takeover(paths: Paths) -> None:
-    """Keep a copy of the files of the stack that the member is taken from."""
+    """Save a copy of the current stack's files, before another stack adopts the member."""
     kept = {path.name: files.read_text(path) for path in _files_of_stack(paths) if path.exists()}
     files.atomic_write(paths.former_stack, f"{json.dumps(kept, indent=1)}\n")
 
@@ -354,7 +365,7 @@ def put_back_files_of_stack(paths: Paths, kept: Mapping[str, str]) -> None:
 
 
 def forget_restores(paths: Paths) -> None:
-    """Count restores from the beginning, as the stack that has taken over does."""
+    """Delete the markers of all restores, because an adopting stack numbers them anew."""
     # Delete `restored` last. Without that number, the other markers would count as those of an
     # unfinished restore, and take effect again.
     files.remove(paths.fenced, paths.restore_prepared, paths.restore_request, paths.restored)

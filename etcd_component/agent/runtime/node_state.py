@@ -1,6 +1,9 @@
-"""The one reader of an instance's marker files. `markers` writes them.
+"""The one reader of an instance's marker files, in which operations record their progress.
 
-Nothing is cached: etcd's unit, the fence and the timers change markers while a command runs.
+`markers` writes them. Nothing is cached, because other processes change markers while a command
+runs: etcd's unit, the fence service (which stops a member that has missed a restore), and commands
+that systemd timers start.
+
 A command calls `read` and passes the state to its decisions. The few markers that are polled, or
 that are needed to reach the members, also have a function of their own.
 """
@@ -138,8 +141,8 @@ def holds_member(data: Path) -> bool:
 def _is_member(paths: Paths, membership: str) -> bool:
     """Return whether the instance has joined and has data.
 
-    The marker of a rejoin alone proves nothing, because it stays if etcd_rejoin is reverted half
-    way.
+    `read` uses this to tell whether a rejoin is still in progress. The rejoin's marker alone does
+    not show that, because it stays if `etcd_rejoin` is reverted half way.
     """
     data = value_in(files.read_text(paths.configuration), "data-dir")
     return membership.startswith(JOINED) and holds_member(Path(data))
@@ -148,8 +151,8 @@ def _is_member(paths: Paths, membership: str) -> bool:
 def _has_outlived_restore(paths: Paths, membership: str) -> bool:
     """Return whether the marker `restore-stopped` is a leftover of a finished restore.
 
-    Releases up to 0.7 wrote that marker empty, and a kill could leave it behind. A member that a
-    restore really keeps stopped is disabled, and has not been reset.
+    Releases up to 0.7 wrote that marker empty, and a killed run could leave it behind. An empty
+    marker still applies only if the unit is disabled and the member has its membership file.
     """
     if files.has_content(paths.restore_stopped):
         return False
@@ -157,10 +160,10 @@ def _has_outlived_restore(paths: Paths, membership: str) -> bool:
 
 
 def _is_taken_over(paths: Paths, former_stack: dict[str, str] | None) -> bool:
-    """Return whether a takeover from another stack is in progress.
+    """Return whether this member is being adopted from another stack.
 
-    The marker alone does not prove it. After a kill, it can exist while the former stack still has
-    the claim, or has it again.
+    The marker alone does not prove it. After a killed run, the marker can exist while the claim
+    file still names the former stack, or names it again. So the owners are compared.
     """
     if former_stack is None:
         return paths.former_stack.exists()

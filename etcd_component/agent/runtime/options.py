@@ -1,7 +1,8 @@
 """The options of the commands of `etcd-node`: one class for each set of options.
 
-A field is `name: Annotated[type, help] = default`; a tuple is a repeatable option. The names of its
-values and a function that reads them may follow the help.
+A field is declared as `name: Annotated[type, help] = default`. A tuple type makes the option
+repeatable. Two more items may follow the help: the placeholders for the option's values, such as
+"USER ROLE", and a function that parses those values.
 """
 
 from __future__ import annotations
@@ -76,7 +77,7 @@ class FactsOptions(DataOptions):
 
 
 class RemovableOptions(NodeOptions):
-    """Commands that can undo themselves."""
+    """Commands that remove what they have installed if --remove is given."""
 
     remove: Annotated[bool, "remove what this command has installed"] = False
 
@@ -88,7 +89,7 @@ class PigstyOptions(RemovableOptions):
 
 
 class PreflightOptions(VersionOptions, DataOptions):
-    """The instance that `preflight` and `claim` check a machine for."""
+    """The options of `preflight` and `claim`, which describe the instance to install."""
 
     address: Annotated[str, "the IP address of the member"] = ""
     listen_address: Annotated[str, "a further IP address to listen on"] = ""

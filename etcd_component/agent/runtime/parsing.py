@@ -1,4 +1,4 @@
-"""From a command line to the options of its command, with argparse."""
+"""Parsing a command line into the options of its command, with argparse."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 _T = TypeVar("_T")
 _MARK = "\0"
-"""Precedes each value of an option. No argument of a process can contain it."""
+"""The separator before each value of an option. No argument of a process can contain it."""
 
 
 class _Parser(argparse.ArgumentParser):
@@ -59,7 +59,8 @@ def parse(kind: type[_T], program: str, argv: Sequence[str], about: str = "") ->
 def _attach_values(argv: Sequence[str], counts: Mapping[str, int]) -> Iterator[str]:
     """Yield each option joined with its values into one word.
 
-    A value may be any text, but argparse would take `-x` for an option and drop `--`.
+    This lets a value be any text. As a separate word, argparse would take `-x` for an option, and
+    drop `--`.
     """
     command, *rest = argv
     while rest:

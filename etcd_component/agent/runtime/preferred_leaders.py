@@ -1,4 +1,4 @@
-"""The file that names the voters in the leader's zone."""
+"""The file that names the preferred leaders: the voters in the zone where the leader should be."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 def write(paths: Paths, names: Sequence[str]) -> None:
-    """Record the names for the stack that has claimed the machine."""
+    """Record the names, together with the stack that owns the machine."""
     lines = (claim_file.read_holder(paths).owner, *names)
     files.atomic_write(paths.preferred_leaders, "".join(f"{line}\n" for line in lines))
 

@@ -1,4 +1,4 @@
-"""The disks that must be mounted before the frame runs a command of `etcd-node`."""
+"""The disks that must be mounted before a command of `etcd-node` may run."""
 
 from __future__ import annotations
 
@@ -55,8 +55,8 @@ def recorded_data(paths: Paths) -> str:
 def require(run: Run) -> None:
     """Raise Refusal if the command would write, delete or start on a disk that is missing."""
     found = find_missing(run.paths) if uses_data(run) else None
-    # Skip `backup-first --local`, the extra backup of a second voter. It checks this disk itself,
-    # because it must not fail the update.
+    # Skip `backup-first --local`, which takes an extra backup on a second voter. That command
+    # checks this disk itself and only warns, because it must not fail the update.
     is_optional = isinstance(run.options, BackupFirstOptions) and run.options.local
     if found is None and run.word in _WITH_SNAPSHOTS and not is_optional:
         found = mounts.find_missing(run.paths.backup_work)
@@ -71,8 +71,8 @@ def uses_data(run: Run) -> bool:
     if isinstance(options, UninstallOptions):
         deletes = options.remove_data
     elif isinstance(options, GuardOptions):
-        # `guard --remove` runs before any member stops, so refuse a destroy here if the final
-        # snapshot would need the missing disk.
+        # In a destroy, `guard --remove` runs before any member stops. If the final snapshot would
+        # need the missing disk, refuse now, while the cluster is still intact.
         deletes = options.remove and not options.no_final_snapshot
     else:
         return run.word not in _WITHOUT_DATA

@@ -1,4 +1,4 @@
-"""What a restore keeps on a node: the restored data, the former data and its markers."""
+"""The files of a restore on a node: the restored data, the former data, and progress markers."""
 
 from __future__ import annotations
 
@@ -51,8 +51,8 @@ def discard_scratch(instance: Instance) -> None:
 
 
 def discard_remains(instance: Instance, state: NodeState) -> None:
-    """Delete a scratch directory that a failed deletion has left after its restore."""
-    # This must not fail the start of a member whose disk is full.
+    """Delete a scratch directory that a finished restore has failed to delete."""
+    # Ignore errors: this cleanup must not fail the start of a member whose disk is full.
     with contextlib.suppress(OSError, Refusal):
         if Operation.RESTORE not in state.under_way and _all_scratch(instance):
             discard_scratch(instance)
@@ -64,7 +64,7 @@ def _all_scratch(instance: Instance) -> list[Path]:
 
 
 def forget_finished(paths: Paths, state: NodeState) -> None:
-    """Delete the markers that a kill at the end of a restore has left."""
+    """Delete the marker files that remain if a run was killed at the end of a restore."""
     if Operation.RESTORE not in state.under_way:
         markers.forget_restore_steps(paths)
 

@@ -9,9 +9,9 @@ _MAXERROR = 3
 
 
 def is_synchronized() -> bool | None:
-    """Return what `timedatectl` would say, or None if that is unknown.
+    """Return whether the kernel reports the clock as synchronized; None if unknown.
 
-    `timedatectl` itself needs an answer over D-Bus, which SELinux may deny to a service.
+    `timedatectl` gives the same answer, but needs D-Bus, which SELinux may deny to a service.
     """
     try:
         import ctypes

@@ -1,6 +1,7 @@
-"""Foreign units that systemd stops or starts with a unit, and how to make them independent.
+"""Finding other tools' units that systemd stops or starts with a unit: its dependents.
 
-systemd knows only the units that it has loaded, which includes all that run or are enabled.
+Each result also says how to remove the dependency. Only units that systemd has loaded are found,
+which includes all that run or are enabled.
 """
 
 from __future__ import annotations
@@ -64,7 +65,10 @@ def find(unit: str) -> tuple[Dependent, ...]:
 
 
 def announce(unit: str, setting: str) -> None:
-    """Warn of the running units that the next job stops through the dependency `setting`."""
+    """Warn of the running units that a stop or start of `unit` is about to stop.
+
+    Only dependencies of the kind `setting`, such as BindsTo, are considered.
+    """
     for each in select_running(find(unit), setting):
         units = " ".join(each.affected)
         start = f"; then run `systemctl start {units}`"
@@ -95,7 +99,8 @@ def _edits(unit: _Shown, setting: str, other: _Shown) -> Iterator[str]:
         text = files.read_text(Path(file)).replace("\\\n", " ")
         listed = " ".join(re.findall(rf"(?m)^\s*{setting}\s*=(.*)$", text)).split()
         if names := " and ".join(name for name in other["Names"] if name in listed):
-            # An upgrade of the package would undo an edit of its own file.
+            # Advise editing a copy in /etc, because an upgrade of the package would undo an edit of
+            # the package's own file.
             own = _PACKAGED.sub("/etc/systemd/", file)
             copy = f"copy {file} to {own} and " if own != file else ""
             source = ", and in what writes that file" if file.startswith("/run/") else ""

@@ -1,7 +1,7 @@
 """Running a function in a child process, without waiting for that process to exit.
 
-A thread that waits for a dead disk may not react to any signal. Its process then cannot exit, and
-would keep the SSH session open.
+A thread that waits for a dead disk may not react to any signal, so its process cannot exit. In the
+main process, such a thread would keep the SSH session open. In the child, it does no harm.
 """
 
 from __future__ import annotations

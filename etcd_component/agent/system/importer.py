@@ -1,7 +1,8 @@
 """Imports the agent's modules from its archive, and runs each one only when it is first used.
 
-Every step of an update starts the agent, and most use a small part of what their command imports.
-The archive is kept in memory, because an update may replace the file while this program runs.
+That shortens the start: every step of an update starts the agent again, and most steps use few of
+the modules that their command imports. The archive is kept in memory, because an update may replace
+the file while this program runs.
 """
 
 import _thread
@@ -82,7 +83,8 @@ def install(path: str) -> None:
 def compile_module(entry: str, source: bytes) -> CodeType:
     """Return the byte code of a module.
 
-    It is cached, because `claim` both runs the modules and installs their byte code.
+    It is cached, because the command `claim` needs it twice: to run the modules, and to install the
+    agent with their byte code.
     """
     if (entry, source) not in _compiled:
         # No file has this name, so a traceback asks the loader for the source.

@@ -1,6 +1,7 @@
-"""Locks that allow one run at a time.
+"""File locks that allow only one run of the agent at a time.
 
-The remote side of a killed `pulumi up` keeps running for a while, and could overlap with the next.
+If `pulumi up` is killed, the agent that it has started keeps running for a while, and could overlap
+with that of the next update.
 """
 
 from __future__ import annotations

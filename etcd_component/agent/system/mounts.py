@@ -1,4 +1,4 @@
-"""Disks that should be mounted along a path, and are not.
+"""Finding disks on a path that fstab or a mount unit declares, but that are not mounted.
 
 Files that are written to such a path land on the underlying disk, and are hidden once the missing
 disk is mounted again.
@@ -31,7 +31,7 @@ UNIT_DIRECTORIES = (
     "/lib/systemd/system",
 )
 PATIENT, BRIEF = 30.0, 1.5
-"""Seconds to wait for an automount: before a change, and for a report."""
+"""Seconds to wait for an automount: `PATIENT` before a change, `BRIEF` for a report."""
 
 
 class _Declared(NamedTuple):
@@ -155,7 +155,8 @@ def _point_of(unit: str) -> str:
 
 def _read_mount_unit(unit: str) -> _Declared | None:
     """Read a mount unit with its drop-ins; None if it is masked or was generated from fstab."""
-    # `systemctl show` has the device of a mounted unit, and not the source of its bind mount.
+    # Use `systemctl cat`: for a mounted bind mount, `systemctl show` reports the device instead of
+    # the source directory.
     text = process.run("systemctl", "cat", "--", unit).out
     values = dict(re.findall(r"(?m)^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)[ \t]*$", text))
     if "What" not in values or values.get("SourcePath") == str(FSTAB):

@@ -56,8 +56,9 @@ class Offer(NamedTuple):
 def run(*argv: str, wrappers: Path | None = None) -> Done:
     """Run apt-get, apt-mark, dpkg, dnf or zypper, once no other program holds its locks.
 
-    Programs in `wrappers` replace those of the same name in the packages' scripts. If a script
-    calls systemctl by its path instead, systemctl ignores `start`, `stop` and `restart`.
+    `wrappers` is a directory that comes first in PATH, so that its programs replace the real ones
+    in the packages' scripts. With it, SYSTEMD_OFFLINE is set too, so that a systemctl which a
+    script calls by its full path ignores `start`, `stop` and `restart`.
     """
     path = f"{wrappers}:{paths.SEARCH_PATH}" if wrappers else paths.SEARCH_PATH
     offline = {"SYSTEMD_OFFLINE": "1"} if wrappers else {}
@@ -130,7 +131,8 @@ def _apt_has(name: str) -> bool | None:
 
     if has_candidate():
         return True
-    # A new machine has no package lists. Fetch private ones, so that the machine stays as it is.
+    # A new machine has no package lists. Fetch them into a temporary directory, so that the machine
+    # stays as it is.
     with tempfile.TemporaryDirectory(dir="/var/lib/apt") as directory:
         Path(directory).chmod(0o755)  # apt downloads as its own user.
         lists = f"-oDir::State::Lists={directory}"

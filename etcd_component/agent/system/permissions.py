@@ -1,6 +1,7 @@
-"""Whether another user may open a file, judged without becoming that user.
+"""Whether another user may open a file, judged from its mode without becoming that user.
 
-`privileges.run_as` would need a fork beside other threads, and capabilities that timers lack.
+`privileges.run_as` cannot be used for this: it forks, which is unsafe while other threads run, and
+it needs capabilities that the agent lacks when a systemd timer starts it.
 """
 
 from __future__ import annotations

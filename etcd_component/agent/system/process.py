@@ -56,7 +56,8 @@ def run(
             stderr=subprocess.PIPE,
             env={"PATH": paths.SEARCH_PATH, "LC_ALL": "C", "HOME": "/root", **(env or {})},
             cwd=cwd,
-            # SELinux denies restorecon the lock files, and logs that.
+            # Pass no locks to restorecon: SELinux would deny it access to the lock files, and log
+            # the denial.
             pass_fds=() if argv[0] == "restorecon" else locking.descriptors(),
             # A separate process group, so that all of it can be killed.
             start_new_session=True,

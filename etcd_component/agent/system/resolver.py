@@ -1,4 +1,7 @@
-"""Name lookups with a time limit. The C library waits ten seconds for each silent name server."""
+"""Name lookups with a time limit.
+
+Without a limit, the C library waits ten seconds for each name server that does not answer.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ _TRIES, _SECONDS = 2, 0.75
 Together they stay below the two seconds in which etcd must connect to a peer by default.
 """
 _REMEMBERED = 8.0
-"""Seconds for which a failure is returned at once, so that a probe waits for it only once."""
+"""Seconds for which a failed lookup is cached, so that a probe waits for the timeout only once."""
 _failed_until: dict[str, float] = {}
 
 

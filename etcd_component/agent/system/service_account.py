@@ -19,10 +19,11 @@ def make_user(name: str = SERVICE_USER, comment: str = COMMENT) -> None:
     """Create a system user and its group, if they do not exist. Raises Refusal."""
     if not exists(name):
         _create(name, comment)
-    # The user may have been created with another group, but files and the unit need this one.
+    # An existing user may have another primary group, but the files and the unit need a group with
+    # the user's name.
     elif not (_has_group(name) or run("groupadd", "--system", name).ok or _has_group(name)):
         refuse(f"the group {name} cannot be created. Create it manually, and run this again")
-    # useradd flushes its files, but not the renames that put them in place.
+    # Sync /etc, because useradd flushes its files but not the renames that put them in place.
     files.synchronize(Path("/etc"))
 
 
@@ -35,7 +36,8 @@ def _create(name: str, comment: str) -> None:
         *("--home-dir", "/", "--no-create-home", "--shell", "/usr/sbin/nologin"),
         *("--comment", comment, name),
     )
-    # Another cluster's run may have created the user at the same time.
+    # Ignore useradd's exit status: another cluster's run may have created the user at the same
+    # time.
     if not exists(name):
         refuse(
             f"the user {name} cannot be created: {done.err.strip() or done.status}. Create it"

@@ -1,6 +1,6 @@
 """Established TCP connections, listed and reset through sock_diag(7), as `ss` does.
 
-It is fast enough to reset a connection during its TLS handshake, which a call of `ss` is not.
+Running `ss` itself would be too slow to reset a connection during its TLS handshake.
 """
 
 from __future__ import annotations

@@ -240,13 +240,16 @@ def disable(unit: str) -> None:
 
 
 def restart_without_waiting(unit: str) -> None:
-    """Restart a unit without waiting for the result; see `await_member`. Raises Refusal."""
+    """Restart a unit without waiting until it is ready. Raises Refusal.
+
+    `readiness.await_member` waits for a restarted member.
+    """
     if show(unit).active in {"inactive", "failed"}:
         dependents.announce(unit, dependent_units.CONFLICTS)
     else:
         require("restart", "--no-block", ALONE, unit)
-    # A start job merges with a queued restart. It also starts what the unit requires, such as its
-    # data's mount.
+    # Always queue a start too, because it starts what the unit requires, such as its data's mount.
+    # systemd merges it with a queued restart.
     require("start", "--no-block", unit)
 
 

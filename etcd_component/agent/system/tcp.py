@@ -48,17 +48,18 @@ class Handshake(NamedTuple):
     """The result of a TCP handshake."""
 
     outcome: str
-    """One of `shared.diagnosis.links`, at best OPEN."""
+    """An outcome from `shared.diagnosis.links`. OPEN is the best that a handshake can show."""
     milliseconds: float = 0
     segment: int = 0
     """The maximum segment size that both ends and the routers agreed on; 0 unless it is open."""
 
 
 def handshake(address: str, port: int) -> Handshake:
-    """Try a port of an IP address.
+    """Try a TCP handshake with a port of an IP address, and return the outcome.
 
-    The handshake's last packet is held back and a reset sent instead. So etcd never sees the
-    connection, which it would log as rejected, and the fence does not take it for a caller.
+    The handshake's last packet is held back and a reset sent instead, so etcd never sees the
+    connection. Otherwise etcd would log it as rejected, and the fence service, which watches who
+    connects to the member, could take this machine for a peer.
     """
     begun, segment = time.monotonic(), 0
     try:

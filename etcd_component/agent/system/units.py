@@ -1,4 +1,4 @@
-"""The installation and the removal of the units that run beside a member."""
+"""Installing and removing a member's auxiliary systemd units, such as the backup timer."""
 
 from __future__ import annotations
 

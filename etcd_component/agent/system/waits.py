@@ -11,19 +11,22 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 VARIABLE = "ETCD_NODE_WAITS"
-"""An environment variable with other timeouts as a JSON object. sudo and SSH drop it."""
+"""An environment variable that overrides timeouts with a JSON object, for tests.
+
+It is not passed through sudo or SSH by default.
+"""
 _LONGEST_PAUSE = 0.5
 
 
 class Waits(NamedTuple):
-    """All timeouts and intervals, in seconds."""
+    """All timeouts and intervals, in seconds. "Until X" is the longest wait for X."""
 
     start: float = 90
     """Until a started member is ready."""
     new_ca: float = 15
     """Until the other members have replaced an expired CA too. Afterwards the update goes on."""
     founders: float = 3
-    """Until the other founders have started. Afterwards this etcd waits for them on its own."""
+    """Until a new cluster's other initial members have started. Afterwards etcd waits for them."""
     peers: float = 60
     """Until a joining member finds a peer in a formed cluster."""
     join: float = 480
@@ -39,7 +42,7 @@ class Waits(NamedTuple):
     announce: float = 30
     """Until the cluster accepts a changed peer URL."""
     distrust: float = 12
-    """How long etcd may report an unhealthy cluster after a change, before voters are checked."""
+    """How long etcd may reject a membership change as unhealthy before the voters are checked."""
     login: float = 15
     """Until a member accepts root's login."""
     access: float = 60
@@ -83,7 +86,7 @@ class Waits(NamedTuple):
     busy: float = 300
     """Until another member has finished its defragmentation, or its snapshot."""
     quiet: float = 120
-    """After a step of an update or the start of a member, until the timer may defragment."""
+    """How long after an update's step or a member's start scheduled defragmentation must wait."""
     lock: float = 610
     """Until another run on this machine has finished."""
 

@@ -129,8 +129,8 @@ def cancel_unwanted(
 ) -> None:
     """Cancel a downgrade to a version other than the requested one. Raises Refusal.
 
-    If etcd_version is restored before any member has restarted, no rollout follows that would
-    cancel the downgrade.
+    This is needed if `etcd_version` is reverted before any member has restarted: no rolling restart
+    follows then, so nothing else would cancel the downgrade.
     """
     desired = minor_of(run.options.version)
     if not desired or not state.has_joined or not is_enabled(instance, client):

@@ -1,4 +1,4 @@
-"""Entries of etcd 3.5 that 3.7 cannot read.
+"""A workaround for Raft log entries of etcd 3.5 that 3.7 cannot read.
 
 3.7 panics at membership entries that 3.5 wrote, if they come after its latest raft snapshot. 3.6
 rarely writes such snapshots, so it is made to write one before the upgrade.
@@ -37,9 +37,9 @@ _PAUSE = 0.05
 
 
 def needs_raft_snapshot(instance: Instance, mine: str, version: str) -> bool:
-    """Return whether the upgrade from `mine` to `version` would replay such entries.
+    """Return whether an upgrade would replay entries of 3.5 that `version` cannot read.
 
-    Raises OSError.
+    `mine` is the member's current version. Raises OSError.
     """
     target = minors.SUPPORTED.get(minor_of(version))
     return (
@@ -98,7 +98,10 @@ def log_has_old_entries(member: Path) -> bool:
 
 
 def _has_old_entries(piece: Path) -> bool:
-    """Search a WAL file. It is read, not mapped: a starting etcd may truncate it."""
+    """Return whether a WAL file has entries of 3.5.
+
+    The file is read instead of memory-mapped, because a starting etcd may truncate it.
+    """
     end = b""
     with piece.open("rb") as stream:
         while content := stream.read(_CHUNK):

@@ -110,7 +110,10 @@ def own_version(instance: Instance, state: NodeState, client: EtcdClient) -> str
 
 
 def keep_configuration(paths: Paths, state: NodeState, mine: str) -> str:
-    """Save etcd's configuration before the switch, unless an earlier run has. Returns it."""
+    """Save etcd's configuration for a rollback to version `mine`, and return it.
+
+    If an earlier run has saved it, return that text instead.
+    """
     if state.former_version == mine:
         return state.former_configuration
     text = paths.configuration.read_text(encoding="utf-8")

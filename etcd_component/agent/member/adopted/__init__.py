@@ -1,4 +1,5 @@
-"""What an adopted member had before: its files, its unit, or another stack.
+"""The files, unit or stack that a member had before this stack adopted it.
 
-`plan/adoption/__init__.py` lists the steps of an adoption, and the way back from each.
+An adoption takes over a running etcd that another tool or stack installed.
+`plan/adoption/__init__.py` lists its steps, and how to undo each step.
 """

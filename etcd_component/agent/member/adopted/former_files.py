@@ -1,4 +1,8 @@
-"""The files that an adopted member had before: keeping copies, and putting them back."""
+"""Saving and restoring the files that a member had before its adoption.
+
+These "former files" were written by the tool that managed etcd until then, such as an Ansible
+playbook. They are put back if the member is returned to that tool.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +32,7 @@ def copy_of(paths: Paths, path: Path) -> Path:
 
 
 def is_theirs(path: Path) -> bool:
-    """Return whether the path exists and is not a unit of etcd-node."""
+    """Return whether the path is a link, or any file except a unit that etcd-node wrote."""
     return path.is_symlink() or (path.exists() and not files.is_ours(path))
 
 
@@ -48,8 +52,8 @@ def keep(paths: Paths, record: NodeAdoption) -> None:
 def restore(paths: Paths, record: NodeAdoption) -> None:
     """Put back each former file that is missing or that etcd-node has replaced.
 
-    A file that the former tool has written since is newer than its copy, so it is kept. Raises
-    Refusal, OSError.
+    If the other tool has rewritten a file since the adoption, that file is newer than the saved
+    copy, so it is kept. Raises Refusal, OSError.
     """
     for path in map(Path, record.former_files):
         if not is_theirs(path) and os.path.lexists(copy_of(paths, path)):
@@ -62,7 +66,8 @@ def copy(source: Path, path: Path) -> None:
     if source.is_symlink():
         files.replace_link(path, str(source.parent / source.readlink()))
         return
-    # The former user may own the directory, and replace the file with a link at any time.
+    # Do not follow a link: the user of the former etcd may own the directory, and could replace the
+    # file with a link at any time.
     with os.fdopen(os.open(source, os.O_RDONLY | os.O_NOFOLLOW), "rb") as stream:
         write_with_owner(path, stream.read(), os.fstat(stream.fileno()))
 
@@ -112,7 +117,7 @@ def read_etc_owner() -> dict[str, list[int]]:
 
 
 def reopen_etc() -> None:
-    """Give /etc/etcd back to its noted owner, if there is one. Raises OSError."""
+    """Give /etc/etcd back to the owner that `note_etc_owner` saved, if any. Raises OSError."""
     restore_owner(read_etc_owner(), CONFIGURATIONS)
     files.remove(FORMER_ETC_OWNER)
 

@@ -1,12 +1,14 @@
-"""Exchanging the former unit of an adopted member for ours, and back, on the same data.
+"""Switching an adopted member from its former systemd unit to ours, and back.
 
-Wherever a power failure interrupts the exchange, the next boot starts at most one etcd:
+The former unit is the one that ran etcd before the adoption. Both units use the same data. Wherever
+a power failure interrupts the switch, the next boot starts at most one etcd:
 
-- If both units have the same name, systemd runs one process, and the drop-in decides which.
+- If both units have the same name, systemd runs one process, and the drop-in of `unit_pin`
+  decides which.
 - If not, the former unit starts only while our unit file does not exist.
 
 Our unit can never bootstrap a cluster. The former unit could, so it is never started on an empty
-data directory. The exchange is idempotent in both directions.
+data directory. The switch is idempotent in both directions.
 """
 
 from __future__ import annotations
@@ -42,7 +44,8 @@ if TYPE_CHECKING:
 def runs_ours(paths: Paths) -> bool:
     """Return whether the unit's process runs our program or reads our configuration.
 
-    The program alone is enough, because under the relay etcd reads a copy of the configuration.
+    The program alone is enough, because an etcd that `relay` has started reads a copy of the
+    configuration.
     """
     pid = systemd.show_or_refuse(paths.unit).main_pid
     words = files.read_text(Path(f"/proc/{pid}/cmdline")).split("\0")
@@ -73,9 +76,9 @@ def install_ours(instance: Instance, record: NodeAdoption) -> None:
 
 
 def start_ours(instance: Instance, record: NodeAdoption) -> None:
-    """Stop the former etcd and start ours, without waiting for it. Raises Refusal.
+    """Stop the former etcd and start ours, without waiting until it is ready.
 
-    The data is given to our user.
+    etcd's service user becomes the owner of the data. Raises Refusal.
     """
     paths = instance.paths
     doing(f"starting {paths.unit} in place of the former etcd")
@@ -152,13 +155,15 @@ def _restore_unit(paths: Paths, record: NodeAdoption) -> None:
     if files.is_ours(paths.unit_file) and (is_renamed or not record.was_enabled):
         systemd.require("disable", "-q", "--no-reload", paths.unit)
     former_files.restore(paths, record)
-    # The former unit file is elsewhere: it has another name, or it belongs to a package.
+    # If our unit file is still there, no former file has replaced it: the former unit has another
+    # name, or belongs to a package. So delete our file.
     if files.is_ours(paths.unit_file):
         files.remove(paths.unit_file)
     boot_drop_in.remove(paths)
     unit_pin.remove(paths)
     systemd.require("daemon-reload")
-    # Under our unit's name, the link that starts it at boot may lead to the deleted file.
+    # If both units have the same name, the link that starts the unit at boot may lead to the
+    # deleted file, so enable the unit again.
     needs_link = record.was_enabled and not (is_renamed and systemd.show(record.unit).enabled)
     if needs_link and not systemd.systemctl("enable", "-q", "--force", "--no-reload", record.unit):
         warn(f"{record.unit} may not start at the next boot; run `systemctl enable {record.unit}`")

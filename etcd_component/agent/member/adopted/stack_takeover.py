@@ -1,7 +1,8 @@
-"""Passing an installed member from the stack that claimed it to a stack that adopts it.
+"""Passing an installed member from one Pulumi stack to another stack that adopts it.
 
-The adopting stack counts rejoins, repairs and restores from the start. If the former stack's higher
-counters stayed on the node, a new request would be skipped as already done.
+The claim, a file on the node, names the stack that may change the member. The node also stores the
+numbers of the last rejoin, repair and restore that were done. The adopting stack counts these from
+the start, so the numbers are reset: otherwise its requests would be skipped as already done.
 """
 
 from __future__ import annotations
@@ -69,8 +70,8 @@ def give_back(paths: Paths, state: NodeState) -> None:
         return
     if state.former_stack is None:
         refuse(f"{paths.former_stack} is damaged, so the member stays with this stack")
-    # Mark the data before the claim is put back, because a repeated run skips a member that the
-    # former stack has claimed.
+    # Write the data's owner file before the claim is put back, because a repeated run skips a
+    # member that the former stack has claimed.
     if owner := first_group(r"^owner=(.*)$", state.former_stack.get(paths.claim.name, "")):
         _mark_data(paths, state, owner=owner)
     markers.put_back_files_of_stack(paths, state.former_stack)
@@ -91,7 +92,8 @@ def finish(paths: Paths, state: NodeState) -> None:
     """End the takeover, and forget the former stack's restores.
 
     Data that those restores replaced is kept, relabelled as replaced by restore 0. This cannot be
-    done earlier: if the member is given back, the fence needs the restore numbers.
+    done earlier: if the member is given back to the former stack, the fence (the service that stops
+    a member which has missed a restore) needs the restore numbers.
     """
     if not state.is_taken_over:
         return

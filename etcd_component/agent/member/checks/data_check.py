@@ -111,8 +111,8 @@ def _snapshot_fault(member: Path) -> str:
 
 
 def _database_obstacles(path: Path, held: Sequence[_OpenFile]) -> Iterator[StartObstacle]:
-    # No database is open at the end of a defragmentation, and two are open after a snapshot from
-    # the leader.
+    # etcd does not always have exactly one database open: it has none at the end of a
+    # defragmentation, and two after a snapshot from the leader.
     databases = [each for each in held if each.is_database]
     if not path.is_file():
         yield StartObstacle(DATABASE, f"{path} is missing")

@@ -1,4 +1,4 @@
-"""Comparing the data of a member with the quorum of its cluster."""
+"""Detecting a member whose data has diverged from that of its cluster's majority."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _RECOVERY = 15
 _RECENT = 60
 """Seconds after an automatic restart in which a member still counts as failing."""
 _HASHED_BYTES = 256 << 20
-"""The largest database that is compared while it serves: a checksum reads all of it."""
+"""The largest database for which a ready member is compared, because a checksum reads all of it."""
 
 
 def read_log_if_failing(instance: Instance, state: NodeState, unit: UnitState) -> wal.Log:
@@ -40,9 +40,10 @@ def read_log_if_failing(instance: Instance, state: NodeState, unit: UnitState) -
 
 
 def find_evidence_before_rejoin(instance: Instance) -> str:
-    """Return the evidence of `find_evidence`, and stop a member that fails to become ready.
+    """Return the result of `find_evidence`, and stop a member that fails to become ready.
 
-    A member that is ahead of the cluster can crash any leader. Raises Refusal.
+    The member is stopped because one whose log is ahead of the cluster's can crash any leader.
+    Raises Refusal.
     """
     unit = systemd.show(instance.paths.unit)
     if not unit.is_starting or not record.peers(instance):

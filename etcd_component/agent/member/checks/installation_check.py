@@ -1,4 +1,8 @@
-"""What a start needs besides the data: the program, keys, the user, permissions and addresses."""
+"""Checking what etcd needs for its next start, other than its data.
+
+That is the program, the keys, the service user, file permissions and the listen addresses. Each
+fault is reported as a `StartObstacle`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The check that a running member could start again, for the status and before each restart."""
+"""The check that a running member could start again, for the status and before each restart.
+
+An obstacle is a fault that the running etcd tolerates but that would make its next start fail, such
+as a deleted WAL file.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +31,10 @@ _PAUSES = (0, 0.2, 0.4)
 
 
 def find_obstacles(instance: Instance, version: str = "") -> list[StartObstacle]:
-    """Return what would keep a running member from starting with `version`, or the linked one."""
+    """Return what would keep a running member from starting again with `version`.
+
+    By default, check the version that the member's `current` link selects.
+    """
     paths = instance.paths
     pid = _ready_pid(paths.unit)
     if not pid:
@@ -40,9 +47,10 @@ def find_obstacles(instance: Instance, version: str = "") -> list[StartObstacle]
 
 
 def find_obstacles_for_status(instance: Instance, state: NodeState) -> tuple[StartObstacle, ...]:
-    """Return the obstacles for `status`.
+    """Return the obstacles that the command `status` reports.
 
-    Skip the check until an adoption has switched units: the unit may still be another tool's.
+    Return none while an adoption has not switched to our unit, because the unit may still be
+    another tool's.
     """
     return () if state.awaits_switch else tuple(find_obstacles(instance))
 

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 def require(
     instance: Instance, healthy: Sequence[Member], voters: int, *, is_recovery: bool = False
 ) -> None:
-    """Raise Refusal if new connections to the other, `healthy` voters fail twice in a row."""
+    """Raise Refusal if the member could not reconnect to the other, `healthy` voters.
+
+    New connections are tested twice, and only a second failure refuses.
+    """
     peers = [Peer(each.label, each.peer_url) for each in healthy]
     # Check this member too: the agent watches the restart through the member's own peer port.
     peers.append(Peer(instance.name, instance.peer_url))

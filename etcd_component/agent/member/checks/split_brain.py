@@ -1,4 +1,8 @@
-"""Detecting a split brain by comparing this member's cluster with those of its peers."""
+"""Detecting a split brain by comparing this member's cluster with those of its peers.
+
+In a split brain, the members form several separate clusters, called sides. An `Account` is one
+member's report of its cluster ID and member list.
+"""
 
 from __future__ import annotations
 
@@ -105,8 +109,8 @@ def _compare_once(instance: Instance, declared: str) -> SplitCheck:
     # the members that they or this member list, and the machines that list this member.
     ours = {own.url, *(peer.url for peer in named)}
     ours |= {entry.peer_url for each in accounts if each.peer_url in ours for entry in each.members}
-    # Skip a cluster that a restore has replaced: the fence keeps its members from serving their
-    # data.
+    # Skip a cluster that a restore has replaced. Its members cannot serve their data, because the
+    # fence service stops each member that has missed a restore.
     replaced = state.replaced.cluster_id if state.replaced else None
     relevant = (
         _resolve_name(each)
@@ -130,7 +134,8 @@ def _names_with_data(instance: Instance, accounts: Iterable[Account]) -> set[str
     """
     listed = {entry.name for each in accounts for entry in each.members if entry.started}
     if listed <= {instance.name} and instance.holds_member:
-        # `force-new-cluster` leaves such a list, while the former members keep their data.
+        # After `force-new-cluster`, the list has only this member, but the former members still
+        # have their data. So use the saved peers.
         return {peer.name for peer in record.peers(instance)}
     return listed
 
@@ -185,8 +190,8 @@ def objection_to_join(instance: Instance, declared: str) -> str:
 def objection_to_backup(name: str, found: Sequence[Side]) -> str:
     """Return why this member takes no backup; empty unless a larger side than its own runs.
 
-    A backup of the smaller side would become `latest`, and would count for the schedule and
-    retention of the other members.
+    A backup of the smaller side would become the `latest` backup. The other members would also
+    count it when they decide whether a backup is due and which backups to delete.
     """
     own = sides.side_of(name, found)
     if own is None or all(len(each.running) <= len(own.running) for each in found):

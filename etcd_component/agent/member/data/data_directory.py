@@ -65,8 +65,8 @@ def find_path_problem(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> Ma
 def foreign_content(real: Path) -> list[str]:
     """Return the names in a data directory that keep a new member from using it, unsorted.
 
-    Kept copies of data do not count, whoever made them, because a restore can read them. Raises
-    OSError.
+    Copies of earlier data (`member.LABEL-TIME`) are not listed, whoever made them, because a
+    restore can read them. Raises OSError.
     """
     try:
         names = [path.name for path in real.iterdir()]
@@ -149,7 +149,8 @@ def make(real: Path, made_parent: Path, user: str) -> None:
     if not real.is_dir():
         files.atomic_write(made_parent, f"{host.existing_parent(real)}\n")
     files.make_directory(real)
-    # A user who can write to a parent directory could replace it with a link.
+    # Do not follow a link: a user who can write to a parent directory could replace the data
+    # directory with a link.
     directory = os.open(real, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
         os.fchmod(directory, files.PRIVATE)
@@ -172,7 +173,8 @@ def prepare(instance: Instance) -> None:
     make(real, paths.made_parent, SERVICE_USER)
     files.chown_tree(real / "member", *files.resolve_ids(SERVICE_USER, SERVICE_USER))
     found = node_state.read(paths)
-    # Data without a membership file is identified only by the owner file that was found with it.
+    # Do not overwrite the owner file unless the node is recorded as a member. Until then, only that
+    # file identifies the data that was found here.
     if found.has_membership and not found.has_left:
         data_owner.write(instance)
 
@@ -193,7 +195,7 @@ def objection_to_removal(data: Path, real: Path) -> str:
 def remove(real: Path, made_parent: Path, spared: Sequence[str] = ()) -> str:
     """Delete all data, and the directories that were created for it. Raises OSError.
 
-    Backups and the `spared` names are kept. Returns a sentence about them; empty without any.
+    Backups and the `spared` names are kept. Return a sentence that lists what was kept, or "".
     `made_parent` is a file with the nearest parent directory that already existed.
     """
     descriptor = os.open(real, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
@@ -214,10 +216,12 @@ def remove(real: Path, made_parent: Path, spared: Sequence[str] = ()) -> str:
         what = " and the ".join(parts)
         return f"The {what} were kept: move them out of {real} before it is used again."
     base = Path(files.read_text(made_parent).strip() or real)
-    # The file may have been written for a former instance's directory.
+    # Ignore a recorded parent that is not above this directory: `made_parent` may have been written
+    # for a former instance.
     if base not in (real, *real.parents):
         base = real
-    # The directory may be a mount point, and its parents may contain other files.
+    # Remove only what is empty and removable: the directory may be a mount point, and its parents
+    # may contain other files.
     files.remove_if_empty(*takewhile(lambda part: part != base, (real, *real.parents)))
     return ""
 

@@ -1,4 +1,8 @@
-"""The owner file in a data directory. It survives a reinstalled system disk."""
+"""The owner file, which records the cluster, instance and stack that own a data directory.
+
+It is stored with the data, so it survives a reinstallation of the system disk. Its values are
+copied from the claim, the file in /etc that names the node's instance and stack.
+"""
 
 from __future__ import annotations
 

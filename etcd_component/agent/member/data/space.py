@@ -97,7 +97,7 @@ def disarm(session: Session, look: Callable[[], Sequence[ObservedMember]]) -> st
 def finish_higher_quota(
     instance: Instance, client: EtcdClient, log_in: Callable[[], Session]
 ) -> None:
-    """Disarm NOSPACE after a member's rollout, if all members have enough free space.
+    """Disarm NOSPACE after a member's rolling restart, if all members have enough free space.
 
     Raises Refusal.
     """

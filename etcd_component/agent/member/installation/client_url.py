@@ -1,8 +1,9 @@
 """Hiding a learner's client URL from Patroni until its promotion.
 
-The settings of a declared learner already have the hidden URL. Any other learner has the settings
-of a voter, so a marker makes `config_file` hide the URL. Each change takes effect at the next start
-of etcd, which then announces its URL to the cluster. `etcd_api/hidden_urls.py` has the reason.
+`etcd_api/hidden_urls.py` explains why. If the inventory declares the instance as a learner, its
+settings file already has the hidden URL. A new voter also joins as a learner, but has the settings
+of a voter, so a marker file makes `config_file` hide its URL. Each change takes effect at the next
+start of etcd, which then announces its URL to the cluster.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
-"""etcd's configuration file: the settings, and how the member joins.
+"""Composing etcd's configuration file from the settings file and the membership file.
 
-etcd reads the second part only when it starts without data.
+The membership file has the `initial-cluster` options, which etcd reads only when it starts without
+data. Marker files on the node can override two settings for a while: they hide the client URL, or
+turn off the check of the peers' host names.
 """
 
 from __future__ import annotations
@@ -70,7 +72,7 @@ def compose(paths: Paths, membership: str = "") -> None:
 def compose_if_configured(paths: Paths) -> None:
     """Write etcd's configuration file, unless the settings file is missing or empty.
 
-    A cleanup uses this, because it must also succeed without the settings.
+    Unlike `compose`, this does not refuse then, so a cleanup succeeds without the settings.
     """
     if files.has_content(paths.settings):
         compose(paths)
@@ -90,7 +92,7 @@ def is_final(paths: Paths, state: NodeState) -> bool:
 
 
 def would_be_final(text: str, paths: Paths, state: NodeState) -> bool:
-    """Return `is_final` for a configuration that is not written yet."""
+    """Return what `is_final` would return if the configuration file contained `text`."""
     composed = render(paths, state)
     final = render(paths, replace(state, accepts_any_peer_name=False, hides_client_url=False))
     return text.rstrip("\n") == composed.rstrip("\n") and composed == final

@@ -1,4 +1,7 @@
-"""Checksums of the installed files, to detect changes by hand."""
+"""Checksums of the installed files, to detect changes by hand.
+
+Each installation step (`config`, `pigsty`, `tls`) saves its checksums in a file `as-put.STEP`.
+"""
 
 from __future__ import annotations
 

@@ -34,8 +34,8 @@ def new_pki_directory(paths: Paths) -> Path:
 def pki_directories(paths: Paths) -> list[Path]:
     """Return the directory of the current certificates, and any that killed runs left behind."""
     found, linked = files.list_matching(paths.etc, "pki-[0-9a-f]{16}"), files.link_target(paths.pki)
-    # Up to release 0.5 the names were as short as a user's own `pki-backup`, so such a directory
-    # counts as ours only if the link leads to it.
+    # Up to release 0.5, our names were short and could look like a user's own `pki-backup`. So such
+    # a directory counts as ours only if the `pki` link leads to it.
     return [*found, paths.etc / linked] if re.fullmatch(r"pki-(\w{6}|\w{8})", linked) else found
 
 
@@ -69,7 +69,10 @@ def remove_uploads(name: str, address: str) -> None:
 
 
 def remove_claim(paths: Paths) -> None:
-    """Remove the claim. This comes last, so that an interrupted run can be repeated."""
+    """Remove the claim, the file that names the node's stack, and its empty directories.
+
+    Call this last, so that an interrupted removal can be repeated.
+    """
     markers.forget_adoption(paths)
     files.remove(paths.claim)
     files.remove_if_empty(paths.etc, CONFIGURATIONS)

@@ -1,4 +1,8 @@
-"""The installed versions of etcd, and the one that a member uses."""
+"""The installed versions of etcd, and the one that a member uses.
+
+A symbolic link (`Paths.current`) selects the version for the member's next start, which is called
+the linked version.
+"""
 
 from __future__ import annotations
 
@@ -73,7 +77,7 @@ def require_installed(version: str) -> None:
 
 
 def link_version(paths: Paths, version: str) -> None:
-    """Switch the member to a version. Only for a member that is about to start.
+    """Select the version for the member's next start. Call this only just before that start.
 
     An empty version keeps the current link. Raises Refusal if the version is not installed.
     """

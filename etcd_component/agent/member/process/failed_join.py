@@ -1,7 +1,7 @@
 """Cleaning up after a failed attempt to join or bootstrap.
 
-A first run may have had a wrong address, port or directory. What it left on this machine is
-removed, unless a cluster may depend on it.
+A first run may have had a wrong address, port or directory. The data and membership that it left on
+this machine are discarded, unless a cluster may depend on that data.
 """
 
 from __future__ import annotations
@@ -34,8 +34,9 @@ def objection(
     """Return why a cluster may depend on this instance's data; empty if none does.
 
     `clients` use different certificates, since the peers may accept only one of them. `founders`
-    lists the members of the bootstrap that is requested now. If exactly those members have formed a
-    cluster, that cluster does not depend on data that was started with other founders.
+    lists the initial members of the bootstrap that is requested now. A peer whose cluster has
+    exactly those members is ignored: that cluster cannot depend on an attempt with other initial
+    members.
     """
     if state.has_joined or state.has_left or state.was_adopted:
         return f"{instance.name} has joined its cluster"
@@ -76,7 +77,8 @@ def discard(instance: Instance) -> None:
     """Remove what the failed attempt left, but keep a copy of its data. Raises Refusal."""
     paths = instance.paths
     systemd.stop(paths.unit)
-    # Forget the identity first, so that the next run is not refused if this one is interrupted.
+    # Delete the recorded identity of the data first, so that the next run is not refused if this
+    # run is interrupted.
     markers.forget_identity(paths)
     copy = data_directory.set_aside(instance.data, paths, LABEL)
     markers.forget_attempt(paths)

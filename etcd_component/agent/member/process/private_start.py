@@ -1,8 +1,9 @@
-"""Running a member briefly so that root on its machine can act as etcd's user root.
+"""Running a member briefly so that the machine's root can act as etcd's user root.
 
-The member stays in its cluster with authentication on. But it serves clients only on a port of the
-loopback interface, and accepts only tokens that are signed with a key of this run. However the run
-ends, systemd then stops this process and starts the member's own unit again.
+This allows resetting root's password without knowing it. The member stays in its cluster with
+authentication on. But it serves clients only on a port of the loopback interface, and accepts only
+tokens that are signed with a key which this run generates. However the run ends, systemd then stops
+this process and starts the member's own unit again.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
 
 _RUN = Path("/run")
 _ANY_REVISION = 1 << 52
-"""An auth revision higher than any real one.
+"""An auth revision higher than any real one, so that etcd accepts the token.
 
 etcd refuses a token whose revision is older than the last change of a user.
 """
@@ -89,7 +90,7 @@ def serve(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
     unit = paths.reset_unit
     file = _RUN / "systemd" / "system" / unit
     context = client_context(*(paths.pki / name for name in ("ca.crt", "server.crt", "server.key")))
-    # A certificate that an adoption has kept may lack the loopback address.
+    # An adopted member may still have its former certificate, which may lack the loopback address.
     context.check_hostname = False
     text = _UNIT.format(
         name=instance.name,
@@ -102,7 +103,7 @@ def serve(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
         seconds=int(seconds),
         file=file,
     )
-    # systemd gives the directory to etcd's user.
+    # No chown is needed: systemd gives the unit's RuntimeDirectory to etcd's user.
     with files.scratch_directory(directory):
         settings = adapt_configuration(files.read_text(paths.configuration), url, directory / "key")
         files.atomic_write(directory / "etcd.yaml", settings, 0o600)

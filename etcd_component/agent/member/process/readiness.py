@@ -235,10 +235,10 @@ def fail_with_diagnosis(
 
 
 def start(instance: Instance) -> None:
-    """Start the unit now and at boot, unless it is running or starting.
+    """Start the unit unless it is running or starting, and enable it. Do not wait for it.
 
-    `systemctl start` would wait until etcd is ready, but the first of three founders cannot be
-    ready alone.
+    A plain `systemctl start` would wait until etcd is ready, but the first member of a new cluster
+    of three cannot become ready alone.
     """
     unit = instance.paths.unit
     state = systemd.show_or_refuse(unit)
@@ -266,7 +266,7 @@ def start_member(
 def with_running_client_url(instance: Instance, state: NodeState, client: EtcdClient) -> Instance:
     """Return the instance with the client URL that its running process uses.
 
-    A changed client URL in the configuration only applies after the rollout.
+    A changed client URL in the configuration applies only after the member's restart.
     """
     if not systemd.is_active(instance.paths.unit) or is_up_to_date(instance.paths, state):
         return instance

@@ -1,8 +1,9 @@
-"""Command `relay`: run etcd so that it reaches peers whose addresses in its member list are old.
+"""Command `relay`: run etcd behind a proxy that forwards to its peers' new addresses.
 
-etcd dials the peer URLs in its data, and only a quorum can change them. It honours HTTPS_PROXY for
-peers (`NewTransport` in `client/pkg/transport`), so a proxy on loopback connects it to the new
-addresses. TLS stays between the members, and Raft sees nothing but a restart.
+etcd dials the peer URLs in its data, and only a quorum can change them. So after the members have
+moved, they may be unable to reach each other. etcd honours HTTPS_PROXY for peers (`NewTransport` in
+`client/pkg/transport`), so a proxy on loopback can connect it to the new addresses. TLS stays
+between the members, and Raft sees nothing but a restart.
 """
 
 from __future__ import annotations

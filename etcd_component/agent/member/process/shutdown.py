@@ -1,7 +1,8 @@
-"""Stopping etcd without its final wait for connections of its peers.
+"""Stopping etcd quickly, by skipping its final wait for the connections of its peers.
 
-etcd closes its data first and its peer listeners last, and waits up to a second until they are idle
-(`embed.Etcd.Close`, 3.5 to 3.7). They never are, because the other members keep connecting.
+etcd closes its data first and its peer listeners last, and waits up to a second until the listeners
+are idle (`embed.Etcd.Close`, 3.5 to 3.7). They never become idle, because the other members keep
+connecting. So the process is ended with a signal once its data is closed.
 """
 
 from __future__ import annotations

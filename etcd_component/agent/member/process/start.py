@@ -1,4 +1,4 @@
-"""The start of etcd: recording its inputs, and preventing unsafe starts."""
+"""The start of etcd: recording which files it starts with, and preventing unsafe starts."""
 
 from __future__ import annotations
 
@@ -28,12 +28,14 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import NodeOptions, PeerOptions
 
-# The unit calls `stamp` before each start of etcd, so this module imports TLS and HTTP late.
+# The unit calls `stamp` before each start of etcd. To keep that fast, the modules that need TLS and
+# HTTP are imported inside the functions that use them.
 
 _BOOTSTRAP_SECONDS = 660
 """Seconds for which a bootstrap permit is valid.
 
-By then its `join` has certainly ended, and another process may have the same process ID.
+The permit is a file with the PID of the `join` command that lets etcd bootstrap a cluster. It must
+expire, because another process may reuse that PID. By this time `join` has certainly ended.
 """
 
 
@@ -82,7 +84,7 @@ def stamp(run: Run) -> None:
     _await_disks(paths)
     try:
         instance = Instance.load(paths)
-        # Do this first. On a full disk a later step fails, and the unit starts etcd even if this
+        # Do this first. On a full disk the code below fails, and the unit starts etcd even if this
         # command fails.
         _withdraw_bootstrap(instance)
     finally:
@@ -90,7 +92,8 @@ def stamp(run: Run) -> None:
         markers.forget_start(paths)
     try:
         if node_state.read(paths).hides_client_url:
-            # The machine may have gone down just before the promotion, with the real URL in place.
+            # Hide the learner's client URL again: the machine may have gone down just before the
+            # promotion, with the real URL in the configuration.
             client_url.update_configuration(paths)
         user_namespaces.adapt_unit(paths)
         # An interrupted defragmentation leaves a file as large as the database, which etcd 3.7.3
@@ -112,15 +115,15 @@ def stamp(run: Run) -> None:
         )
         systemd.cancel_start(paths.unit)
     elif state.has_joined and not (instance.data / "member" / "snap" / "db").exists():
-        # Seen with 3.5.35: after such a rebuild, a cluster with authentication lacked users and
-        # everything that they had written.
+        # etcd would rebuild the database from its WAL. With 3.5.35, a cluster with authentication
+        # then lacked users and everything that they had written.
         say(
             f"the database in {instance.data}/member/snap is missing, so etcd is not started: it"
             " would rebuild it from its WAL, which may lack entries"
         )
         systemd.cancel_start(paths.unit)
     elif state.is_stopped_for_restore and not systemd.show(paths.unit).enabled:
-        # A unit that wants or requires this one starts it although it is disabled.
+        # Disabling the unit is not enough: another unit that wants or requires it still starts it.
         say("etcd stays stopped until the restore is finished or given up; run `pulumi up`")
         systemd.cancel_start(paths.unit)
     elif instance.holds_member:
@@ -132,10 +135,11 @@ def stamp(run: Run) -> None:
 
 
 def _await_disks(paths: Paths) -> None:
-    """Hold the start back for as long as a disk is missing.
+    """Delay the start for as long as a required disk is not mounted.
 
-    The unit's `RequiresMountsFor` does not follow links, and a boot does not wait for a disk with
-    `nofail`. Unlike a stop of the unit, waiting lets etcd start by itself when the disk comes late.
+    systemd does not ensure this: the unit's `RequiresMountsFor` does not follow links, and a boot
+    does not wait for a disk with `nofail`. Unlike a stop of the unit, waiting lets etcd start by
+    itself when the disk is mounted late.
     """
     reported = None
     while missing := required_disks.find_missing(paths):
@@ -230,9 +234,9 @@ def restart_if_down(
 ) -> None:
     """Restart a member that is down, so that it uses its new files at once.
 
-    A running member waits for its rollout. A broken member must not wait: it may need the new files
-    to start, and while it is down, it blocks the restart of the members that come before it in the
-    rollout.
+    A running member is left for the rolling restart. A member that is down cannot wait for that: it
+    may need the new files to start, and while it is down, the health check blocks the restart of
+    the members that come before it.
     """
     if systemd.is_active(instance.paths.unit):
         return

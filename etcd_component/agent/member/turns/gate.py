@@ -1,6 +1,8 @@
 """The health gate before a restart: wait until the cluster can do without this member.
 
-The functions here observe the cluster and wait. `shared/members/gate.py` makes the decision.
+The gate is open if the member may restart. The member must also hold the turn, the cluster-wide
+lock that lets only one member stop at a time (`restart_lock`). The functions here observe the
+cluster and wait. `shared/members/gate.py` makes the decision.
 """
 
 from __future__ import annotations
@@ -80,7 +82,8 @@ def pass_gate(
             f" with, is not writable. {write_errors.advice(RUN)} and run `pulumi up` again"
         )
     turn.take()
-    # In an adoption, check only the data: a failed switch returns to the previous installation.
+    # In an adoption, check only the data. Other faults do no lasting harm, because a failed switch
+    # to our unit returns to the previous installation.
     found = (
         next_start.find_data_obstacles(instance, unit)
         if unit
@@ -103,7 +106,8 @@ def pass_gate(
         if isinstance(result, LacksSpace) and not (may_disarm and _try_disarm(session, view)):
             refuse(f"{instance.name} is not restarted: " + result.reason)
         reason = result.reason
-        # A member gives no status while it is defragmented, which may take longer than the gate.
+        # A member gives no status while it is defragmented, which may take longer than the gate's
+        # timeout. So wait for the defragmentation, and then restart the timeout.
         if defrag_wait.await_defragmentation(session.client, view.listed, run.waits.busy):
             remaining = attempts(run.waits.gate, _PAUSE)
     message = Text(
@@ -148,7 +152,8 @@ def _is_open(view: View) -> bool:
 def _try_disarm(session: Session, view: View) -> bool:
     """Disarm NOSPACE if the members have enough free space. Return whether the alarm is off.
 
-    A move or an adoption may have raised the quota.
+    The alarm may be out of date, because a change of address or an adoption may already have
+    restarted the members with a higher quota.
     """
     with refusing(ApiError, "the alarm NOSPACE cannot be checked", "Run `pulumi up` again"):
         return not space.disarm(
@@ -221,7 +226,8 @@ def observe_members(instance: Instance, session: Session, down: Collection[int] 
         return observe.status(session, member)
 
     if own and entry:
-        # Until its restart, the process listens where the member list says.
+        # Use the URL in the member list, not the configured one: the process listens there until
+        # its restart.
         own = replace(own, quota=observe.quota(session.client, entry))
     desired, is_full = space.desired_quota(instance), disks.is_full(instance)
     view = replace(view, own=own, desired_quota=desired, has_full_disk=is_full)

@@ -1,6 +1,7 @@
-"""Commands `leader-zone` and `place-leader`: keeping the leader in its zone.
+"""Commands `leader-zone` and `place-leader`: keeping the leader in the preferred zone.
 
-etcd has no priority in elections, so the leadership gets there only by a transfer.
+etcd has no priority in elections, so only a leader transfer can move the leadership to that zone.
+The node stores the names of the zone's voters.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ def install(run: Run[LeaderZoneOptions]) -> None:
 
 
 def is_installed(paths: Paths) -> bool:
-    """Return whether the stack that has claimed the machine has recorded a preference."""
+    """Return whether this node's current stack has recorded preferred leaders."""
     return bool(preferred_leaders.read(paths))
 
 
@@ -59,7 +60,10 @@ def place(run: Run[LeaderOptions]) -> None:
 
 
 def take_back(instance: Instance, session: Session) -> None:
-    """Move the leadership back to its zone after a pause of a member there. A failure warns."""
+    """Move the leadership back to the preferred zone after this member was paused.
+
+    Do nothing unless this member is in that zone. A failure only warns.
+    """
     names = preferred_leaders.read(instance.paths)
     if instance.name in names:
         try:

@@ -1,6 +1,8 @@
 """The cluster-wide lock that lets only one member stop or pause at a time, called the turn.
 
-The voters keep it as flags (`agent.etcd.flags`), and `decide.turn` has the rule for who gets it.
+A run of the agent takes the lock by raising a flag with its name on a majority of the voters
+(`agent.etcd.flags`), and releases it by lowering the flags. A flag expires unless it is renewed.
+Another run with an active flag is a rival. `decide.turn` has the rule for who gets the lock.
 """
 
 from __future__ import annotations

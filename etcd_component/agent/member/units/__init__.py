@@ -1,1 +1,1 @@
-"""Drop-ins for etcd's unit, and the units of other tools that are in its way."""
+"""Drop-ins for etcd's systemd unit, and units of other tools that conflict with it."""

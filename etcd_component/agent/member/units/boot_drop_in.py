@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 
     from etcd_component.shared.machine.paths import Paths
 
-# The limit must exceed the unit's TimeoutStopSec: a restart that timed out while etcd is stopping
-# would not start it again. See systemd.unit(5), systemd.service(5) and systemd.target(5).
+# JobRunningTimeoutSec must exceed the unit's TimeoutStopSec: a restart that timed out while etcd is
+# stopping would not start it again. See systemd.unit(5), systemd.service(5) and systemd.target(5).
 _DROP_IN = """\
 # Written by etcd-node: the boot ends while etcd waits for a quorum.
 [Unit]

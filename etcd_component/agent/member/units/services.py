@@ -1,7 +1,7 @@
-"""Installing, listing and removing the optional services of a node.
+"""Installing, listing and removing a node's optional services, such as the backup timer.
 
-The table `SERVICES` only names each service's module. That module decides which files are ours, and
-how to remove them.
+`SERVICES` only names each service's module. That module decides which files are ours, and how to
+remove them.
 """
 
 from __future__ import annotations

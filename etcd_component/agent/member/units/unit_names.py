@@ -1,4 +1,8 @@
-"""Foreign units that have the same names as ours: finding them, and leaving them as they were."""
+"""Finding other tools' systemd units that have the same names as ours, and preserving them.
+
+Our unit file in /etc "hides" a unit of the same name elsewhere, such as that of a package. It also
+replaces a mask, which is a link to /dev/null at the same path.
+"""
 
 from __future__ import annotations
 
@@ -29,14 +33,14 @@ _KEEP = "to keep it, rename it, or "
 
 
 def observe(name: str) -> LoadedUnit:
-    """Return what systemd has under a unit name, other than that of a member's unit."""
+    """Return the state of the unit with this name. For an etcd unit, use `observe_etcd`."""
     return _observe(name, runs_etcd=False)
 
 
 def observe_etcd(name: str) -> LoadedUnit:
-    """Return what systemd has under the name of an etcd unit.
+    """Return the state of an etcd unit, whose `runs` is true only for another tool's etcd.
 
-    The command line of its process shows whether that etcd is ours.
+    The command line of the unit's process shows whether that etcd is ours.
     """
     return _observe(name, runs_etcd=True)
 
@@ -64,7 +68,8 @@ def _observe(name: str, *, runs_etcd: bool) -> LoadedUnit:
 
 def _is_our_process(pid: int) -> bool:
     words = systemd.command_of(pid)
-    # The process has just ended, or systemd has not executed the program yet.
+    # Without a command line to judge, assume that the process is ours. It has just ended, or
+    # systemd has not executed the program yet.
     if not words or words[0].startswith("(") or words[0].endswith("/systemd-executor"):
         return True
     configurations = (Paths(cluster).configuration for cluster in paths.clusters())
@@ -75,7 +80,8 @@ def _is_our_process(pid: int) -> bool:
 def other_etcd() -> LoadedUnit | None:
     """Return the unit `etcd.service` if another tool runs it or has enabled it, or else None."""
     unit = observe_etcd(PACKAGES_UNIT)
-    # With our drop-in, the unit starts either our member or nothing at all.
+    # With our drop-in, the unit starts either our member or nothing at all, so it counts only while
+    # another etcd still runs in it.
     is_pinned = any(
         unit_pin.drop_in(Paths(each), PACKAGES_UNIT).exists() for each in paths.clusters()
     )

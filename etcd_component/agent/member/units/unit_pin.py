@@ -1,6 +1,8 @@
 """Drop-ins that keep another tool's unit from starting another etcd on the member's data.
 
-A playbook or a package replaces a unit file and restarts the unit, but leaves drop-ins alone.
+A playbook or a package replaces a unit file and restarts the unit, but leaves drop-ins alone. If
+the other tool's unit has the same name as ours, the drop-in "pins" it, so that it always runs our
+command. A unit with another name is blocked from starting.
 """
 
 from __future__ import annotations
