@@ -130,9 +130,10 @@ def _plan_credentials(
 
 
 def _reads_clock(plan: ClusterPlan) -> bool:
-    """Return whether the update bootstraps, claims a node, restores, or undoes a destroy.
+    """Return whether the update needs the current time.
 
-    Each attempt at one of these needs the current time.
+    Each attempt to bootstrap, set up a new node, restore, or recover from an unfinished destroy
+    does.
     """
     bootstraps = plan.previous.founders is None or plan.bootstrap.is_corrected
     has_new_node = any(each.node.is_new for each in plan.present)

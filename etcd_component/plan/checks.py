@@ -2,6 +2,9 @@
 
 A check is a pure function from a plan to its `PlanProblem`s. If it needs an answer from the
 machines, it reads `StackPlan.observed`, which `observe` has filled before the check's stage.
+
+The *review* is the part of a preview or update that plans, observes the machines and runs these
+checks, before it registers a cluster's resources with Pulumi.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -45,7 +48,8 @@ Check = Callable[[StackPlan], Iterable[PlanProblem]]
 class CheckStage(Enum):
     """A group of checks. A review runs the stages in this order, up to the first refusal.
 
-    The stages after ADVICE have no order among them, because each waits for an event of the engine.
+    The docstring of each stage says what has happened by the time it runs. The stages after ADVICE
+    have no fixed order, because each waits for an event of Pulumi's engine.
     """
 
     REPLACEMENT = auto()
@@ -59,7 +63,7 @@ class CheckStage(Enum):
     ABSENT = auto()
     """An urgent update has left out the machines that are down."""
     UNDO_DESTROY = auto()
-    """The SSH logins of the members that leave after an unfinished destroy were tried."""
+    """SSH logins were tried on the members that this update removes after a failed destroy."""
     CONNECTIONS = auto()
     """SSH ports and uploads were tried."""
     OBSERVED = auto()
@@ -70,12 +74,16 @@ class CheckStage(Enum):
     An update skips this stage and lets the nodes decide, because they may know more than the state.
     """
     STORED_LOGINS = auto()
-    """The Patroni servers in `hosts` have tried their stored logins and probed the voters.
+    """Patroni's servers in `hosts` have tried the etcd logins in Patroni's configuration.
 
-    They do so only if the update may end Patroni's auth tokens.
+    They have also probed the voters. They do both only if the update may invalidate Patroni's auth
+    tokens.
     """
     CORRECTED_LOGINS = auto()
-    """An update has corrected those logins. That changes servers, so other refusals come first."""
+    """An update has rewritten the faulty logins that STORED_LOGINS found.
+
+    This changes files on Patroni's servers, so the stages above get their chance to refuse first.
+    """
     ADVICE = auto()
     """The summary was shown. Most warnings belong here."""
     UNDECLARED = auto()
@@ -97,7 +105,7 @@ class CheckStage(Enum):
 BEFORE_CORRECTION: Final = tuple(
     takewhile(lambda stage: stage is not CheckStage.CORRECTED_LOGINS, CheckStage)
 )
-"""A review runs these stages before it changes anything on Patroni's servers."""
+"""The stages that a review runs before it changes anything on Patroni's servers."""
 OF_MACHINES: Final = frozenset(
     {
         CheckStage.MACHINES,
@@ -108,7 +116,10 @@ OF_MACHINES: Final = frozenset(
         CheckStage.CORRECTED_LOGINS,
     }
 )
-"""The stages that judge only the answers of machines. A review without machines skips them."""
+"""The stages that judge only the answers of machines.
+
+A review that contacts no machines skips these stages.
+"""
 PREFLIGHT: Final = tuple(
     stage for stage in BEFORE_CORRECTION if stage not in {*OF_MACHINES, CheckStage.OBSERVED}
 )

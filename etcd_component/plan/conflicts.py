@@ -1,7 +1,8 @@
-"""Checks that apply the table of operations to the situation that the state shows.
+"""Refusals of operations that conflict with an unfinished operation or an expired CA.
 
-Troubles such as a full database show only on the machines. For those, the preview warns and the
-nodes refuse.
+The rules are in the *table of operations* (`shared/operations/table.py`), which decides whether an
+operation may run in a given situation. Here the situation comes from the state alone. Faults such
+as a full database show only on the machines, so for those the preview warns and the nodes refuse.
 """
 
 from collections.abc import Iterable, Iterator
@@ -64,7 +65,10 @@ def _refusal(
 
 
 def refuse_during_adoption(plan: ClusterPlan) -> Iterator[PlanProblem]:
-    """Refuse conflicts early during an adoption, where the advice of later checks is wrong."""
+    """Refuse conflicting operations if an adoption is under way.
+
+    This runs in an early stage, because later checks would give wrong advice during an adoption.
+    """
     if plan.adopting:
         yield from refuse_conflicts(plan)
 

@@ -1,4 +1,8 @@
-"""What `observe` has found on machines and in files, for the checks to judge."""
+"""What `observe` has found on machines and in files, for the checks to judge.
+
+The observations are made in the *review*, the planning and checking before an update changes
+anything. A *claim* is the file that marks a machine as belonging to this stack.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -71,7 +75,10 @@ class SilentPort:
 
 @dataclass(frozen=True, slots=True)
 class UploadTrial:
-    """The result of testing whether a machine can take an upload. All fields are empty if so."""
+    """The result of testing whether a machine can take an upload.
+
+    All fields are empty if it can.
+    """
 
     home_fault: str = ""
     home_fix: str = ""
@@ -137,7 +144,7 @@ class PatroniView:
 
 @dataclass(frozen=True, slots=True)
 class LoginsView:
-    """What is known of Patroni's logins before an update that ends its tokens."""
+    """What is known of Patroni's etcd logins before an update that invalidates its auth tokens."""
 
     reading: ScopesReading = field(default_factory=ScopesReading)
     down: frozenset[str] = frozenset()
@@ -167,7 +174,10 @@ class Observations:
     snapshots: Mapping[str, SnapshotFile] = field(default_factory=dict)
     """The local snapshot files, by the cluster that restores them."""
     patroni: Mapping[str, PatroniView] = field(default_factory=dict)
-    """The scopes of each cluster whose edit may concern Patroni. No resource may depend on them."""
+    """The Patroni scopes of each cluster whose edit may concern Patroni.
+
+    They are for checks only: no Pulumi resource may depend on them.
+    """
     servers: Mapping[str, Mapping[str, Mapping[str, DeliveryReport]]] = field(default_factory=dict)
     """What the clients with `hosts` have on their servers, by cluster, client and address."""
     logins: Mapping[str, LoginsView] = field(default_factory=dict)
@@ -186,7 +196,7 @@ class Observations:
     Only a preview fills this field.
     """
     clocks: Mapping[str, int] = field(default_factory=dict)
-    """The time on each node whose CA seems to be outside its validity, by instance."""
+    """The time on each node, by instance, if the CA seems to be expired or not yet valid."""
     machines: Mapping[HostingMachine, Answer] = field(default_factory=dict)
     beside_absent: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
     """The member list of each cluster that gets a higher quota without some of its machines."""

@@ -1,4 +1,8 @@
-"""The operations of a plan, as the table of operations names them."""
+"""The operations that an update asks for, such as a join, an upgrade or a restore.
+
+`conflicts` looks them up in the table of operations (`shared/operations/table.py`), which says
+which operations must wait for others.
+"""
 
 from collections.abc import Iterator
 
@@ -39,8 +43,9 @@ def list_requested(plan: ClusterPlan) -> list[OperationRequest]:
 def only_removes_clients(plan: ClusterPlan) -> bool:
     """Return whether the update revokes removed clients, and has no other operation.
 
-    Once their users are deleted, the certificates give no access even through a member that misses
-    the update. That does not hold for a client that is declared again.
+    Such an update is safe even if a member misses it: once the users are deleted, their
+    certificates give no access. That does not hold for a client that is declared again, so return
+    False then.
     """
     previous, cluster = plan.previous, plan.cluster
     ending = plan.pki.revocations.ending
@@ -48,7 +53,8 @@ def only_removes_clients(plan: ClusterPlan) -> bool:
         return False
     operations = {each.operation for each in plan.operations}.difference(DETAILS)
     if all(each.changes_only_scheme for each in plan.restarting):
-        # An update that leaves out a machine postpones these restarts of learners.
+        # Restarts that only change a learner's URL scheme do not count, because an update that
+        # leaves out a machine postpones them.
         operations.discard(Operation.RESTART)
     return not (previous.under_way or operations)
 
@@ -62,7 +68,7 @@ def find_reverted(plan: ClusterPlan) -> Iterator[OperationRequest]:
     adopted = previous.adoption.found
     denial: str
     if adopted and previous.adoption.is_pending:
-        # Until a node is claimed, the ID may be corrected.
+        # Until the adoption has changed a node, the ID in `etcd_adopt` may be corrected.
         is_bound = not settings.adopt or previous.adoption.has_begun
         if is_bound and settings.adopt != adopted.cluster_id:
             denial = Text('{etcd_adopt} must stay "{id}"', id=adopted.cluster_id)
@@ -115,7 +121,8 @@ def _request_for(operation: Operation, names: list[str], denial: str) -> Iterato
 def _adoption_requests(plan: ClusterPlan) -> Iterator[OperationRequest]:
     """Yield the operations during an adoption.
 
-    The members come from the adoption's record, because not all have joined in the state.
+    Take the members from the adoption's record, because the state does not list all of them as
+    members yet.
     """
     previous, cluster = plan.previous, plan.cluster
     adopted = previous.adoption.found

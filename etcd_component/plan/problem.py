@@ -27,7 +27,7 @@ class PlanProblem:
     afterwards: str | None = None
     """The text that replaces a warning at the end of a successful update.
 
-    Empty if the success settles the warning, and None if all of the warning still holds.
+    If it is empty, the warning is dropped then. If it is None, the whole warning still holds.
     """
     separator: str = "; "
     """What the message has between the text and the remedy."""
@@ -43,13 +43,14 @@ class PlanProblem:
         return code_of(self.text)
 
     def __str__(self) -> str:
-        """Return the message, which keeps its wording for both an inventory and a program."""
+        """Return the message, still with both its wordings: for an inventory and for a program."""
         return str(self.as_message())
 
     def as_message(self) -> Message:
-        """Return the form of a warning for the screen.
+        """Return the warning as a `Message`, for printing.
 
-        It has no subjects, because a check may find several problems with one code in one place.
+        Leave `Message.subjects` empty, because a check may find several problems with one code in
+        one place.
         """
         return Message(
             join(": ", filter(None, (self.place, self.text))),

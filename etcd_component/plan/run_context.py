@@ -33,9 +33,9 @@ class RunContext:
     undeclared: frozenset[str] = frozenset()
     """The clusters that the state has, and the program has not declared so far."""
     commands: frozenset[str] = frozenset()
-    """The remote Commands that the program has registered so far."""
+    """The names of the steps (Pulumi's remote Commands) that the program has registered so far."""
     has_prerequisites: bool = False
-    """A component waits for other resources, which may set up its logins."""
+    """A component depends on other resources, so its SSH logins may work only once those exist."""
     can_check_restores: bool = True
     """False under mocks that have neither the snapshot nor the state of a restore."""
     has_sudo_password: bool = False

@@ -1,6 +1,13 @@
 """Values for what an update does. The preview describes them, and the resources register them.
 
-`plan.build` creates them, even for an edit that a check then refuses.
+`plan.build` creates them, even for an edit that a check then refuses. Terms:
+
+- A *step* is one command that Pulumi runs on a machine, and records as a resource.
+- The *claim* is the step that marks a machine as this stack's, and installs the *agent*, the
+  program that the other steps run.
+- The *rollout* is the step that restarts a member if its files have changed.
+- The *founders* are the voters with which a cluster is created.
+- A *service* is an optional part of a node, such as the backup timer.
 """
 
 from collections.abc import Iterable, Mapping
@@ -53,13 +60,16 @@ class MemberFiles(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class MovePlan:
-    """A member's change of address, in this update or in an earlier one whose steps remain."""
+    """A member's change of address, in this update or an earlier one.
+
+    The steps of an earlier move remain in the state, so that move is still planned.
+    """
 
     begins: bool
     is_pending: bool
     """The cluster may not know the new peer URL yet."""
     expects_data_from: str
-    """The former address, whose data the node must find. Empty if it need not."""
+    """The former address, if the node must find the member's data; otherwise empty."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,15 +93,15 @@ class NodePlan:
     The update then blocks the uninstall before it claims the machine.
     """
     needs_age: bool
-    """The machine encrypts or decrypts backups."""
+    """The machine needs the program `age`, because it encrypts or decrypts backups."""
     first_address: str
     """The address by which the claim identifies the machine. It stays the same after a move."""
     corrects_address: bool
-    """The instance was tried at another address, and never joined."""
+    """An earlier update tried to install the instance at another address, and it never joined."""
     origin: tuple[str, ...]
     """The address, data directory and role with which the instance joins, kept in the state."""
     corrects_origin: bool
-    """The instance was tried with another origin, and never joined."""
+    """An earlier update recorded another `origin`, and the instance never joined."""
     changes_resource_ids: bool
     """The machine comes from other Pulumi resources than in the last update."""
     data_notices: tuple[str, ...]
@@ -116,7 +126,7 @@ class MemberPlan:
     """The instance was waiting for other founders when the last update ended."""
     is_promoted: bool
     was_hidden: bool
-    """Before the update, it is a declared learner that hides its client URL from Patroni."""
+    """Before the update, the member is a learner that hides its client URL from Patroni."""
     changes_only_scheme: bool
     """The learner's files differ from its last rollout only in hiding or showing its client URL."""
     starts_early: bool
@@ -124,11 +134,11 @@ class MemberPlan:
     restarts: bool
     """Whether a restart is expected, for checks and messages. The agent makes the decision."""
     raises_quota: bool
-    """Its installed configuration has a lower quota than the declared one."""
+    """The member's installed configuration has a lower quota than the declared one."""
     repeats_rollout: bool
     """Whether the rollout must run again, because an interrupted update installed other files."""
     rejoins: bool
-    """Its join replaces lost or corrupt data with that of the other members."""
+    """The member joins again, to replace lost or corrupt data with that of the others."""
     repairs: bool
     """Whether this update begins a repair, in the step that claims the node."""
     is_rejoin_raised: bool
@@ -209,7 +219,10 @@ class RestorePlan:
     seed: str
     """The instance that restores the data. The others then join it."""
     request: str
-    """A digest of `from`, by which a later attempt finds out whether `from` was corrected."""
+    """A digest of `from` in `etcd_restore`.
+
+    A later attempt compares it, to find out whether the user has corrected `from`.
+    """
     begun_at: str
     """The seed of an interrupted attempt; empty if there was none."""
     begun_source: str
@@ -231,7 +244,7 @@ class FencingPlan:
 
 @dataclass(frozen=True, slots=True)
 class UnfinishedDestroy:
-    """A destroy that has failed or was interrupted, and that the update takes back."""
+    """A destroy that has failed or was interrupted. The update brings the cluster back."""
 
     uninstalled: tuple[Instance, ...]
     """The instances that the update installs again."""
@@ -252,7 +265,11 @@ class AdoptionPlan:
     enables_auth: bool
     """The cluster came without authentication, and has it after the update."""
     orders_guards: bool
-    """The members' guard steps still wait for each other, as they did during the adoption."""
+    """The members' steps `guard` still depend on each other, as they did during the adoption.
+
+    During an adoption, deleting such a step restarts its member, so Pulumi must delete one at a
+    time.
+    """
     notified: frozenset[str]
     """The instances whose nodes already know that the adoption is finished."""
 
@@ -271,7 +288,11 @@ class Mode(Enum):
 
 @dataclass(frozen=True, slots=True)
 class OperationRequest:
-    """An operation that an update begins, continues or reverts, for the table of operations."""
+    """An operation that an update begins, continues or reverts.
+
+    `plan.conflicts` checks it against the table of operations, the rules for which operations must
+    wait for others.
+    """
 
     operation: Operation
     denial: str
@@ -304,7 +325,10 @@ class ClusterPlan:
     """Pulumi deletes the resources of an instance, which need not be a member."""
     restore: RestorePlan | None
     restore_number: int
-    """The number of the last restore, pending or not, which all commands carry; 0 without one."""
+    """The number of the last restore, pending or not; 0 without one.
+
+    It is an option of the steps' commands, so a new restore runs them again.
+    """
     abandoned_restore: int
     """The number of the unfinished restore that the update gives up; 0 without one."""
     deletes_former_data: bool
@@ -332,9 +356,9 @@ class ClusterPlan:
     hides_learners_first: bool = False
     """Hidden learners restart before the voters. In a recovery they restart after them."""
     deferral: Deferral | None = None
-    """What an update leaves pending after it has tried Patroni's logins.
+    """What the update leaves pending because a Patroni may be unable to log in again.
 
-    A preview does not set it, and so shows all steps.
+    A preview does not set this field, and so shows all steps.
     """
 
     @property
@@ -371,7 +395,8 @@ class ClusterPlan:
         """All instances, in the order of their rollouts."""
         hidden = [each for each in self.members.values() if each.is_hidden]
         others = [each for each in self.members.values() if not each.is_hidden]
-        # An update with a deferral only repairs the cluster.
+        # An update with a deferral only repairs the cluster, so as in a recovery the hidden
+        # learners come last.
         is_first = self.hides_learners_first and not self.deferral
         return [*hidden, *others] if is_first else [*others, *hidden]
 

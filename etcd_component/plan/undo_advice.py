@@ -48,7 +48,7 @@ def _describe_lines(request: OperationRequest) -> Iterator[str]:
 
 
 def _describe_recoveries(plan: ClusterPlan) -> Iterator[str]:
-    """Yield the advice to keep each recovery of this update that the table admits."""
+    """Yield the advice to keep each edit that recovers the cluster and may run now."""
     for request in plan.operations:
         if request.operation not in RECOVERIES:
             continue

@@ -1,4 +1,8 @@
-"""The commands that write the files of a cluster's clients, for advice."""
+"""Advice that names the commands with which a user writes the files of a cluster's clients.
+
+A client's files hold its endpoints, login and certificates. If the client has `hosts`, the update
+writes (delivers) the files there. Otherwise the user installs them by hand.
+"""
 
 import shlex
 from collections.abc import Sequence
@@ -86,7 +90,10 @@ class ClientCommands:
 def name_vip_manager(
     plan: ClusterPlan, scopes: Sequence[Scope], *, only_by_hand: bool = False
 ) -> str:
-    """Return the subject of a sentence on vip-manager; empty if these scopes have none."""
+    """Return how a message names vip-manager, or "" if none serves these Patroni scopes.
+
+    With `only_by_hand`, also return "" if the update delivers the files of every such client.
+    """
     settings = plan.cluster.settings
     prefixes = tuple(each.prefix for each in scopes)
     managers = (each for each in settings.clients if each.kind == VIP_MANAGER)

@@ -1,4 +1,8 @@
-"""What an update asks of clients, as rows of the table in `advice.clients`."""
+"""What clients must do because of an update, such as install a new CA or password.
+
+Each such need is a row of the table in `advice.clients`, which has the advice for each kind of
+client.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -166,7 +170,7 @@ def _user_needs(plan: ClusterPlan) -> Iterator[_Found]:
 
 
 def _cert_login_needs(plan: ClusterPlan) -> Iterator[_Found]:
-    """Find the ways in which a former certificate may log in despite the revocation list."""
+    """Yield the needs that warn of a former certificate that may still be able to log in."""
     logins, revocations = plan.access.cert_logins, plan.pki.revocations
     ended_before = plan.previous.pki.revocations.ended
     if returning := [name for name in logins.beginning if name in ended_before]:

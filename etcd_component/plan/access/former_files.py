@@ -1,4 +1,8 @@
-"""The files that clients without `hosts` may still have, and when those stop working."""
+"""The outdated files that clients without `hosts` may still have, and when the files fail.
+
+The user copies the endpoints and certificates of such clients by hand. So the state remembers the
+former ones until the user runs `etcd-cluster client-replaced`.
+"""
 
 import hashlib
 from collections.abc import Collection, Iterator, Mapping
@@ -64,7 +68,7 @@ def build_plan(previous: ClusterRecord, cluster: Cluster, issued: Certificates) 
 
 
 def find_outdated(record: ClusterRecord) -> Mapping[str, OutdatedFiles]:
-    """Return the clients that may have other files than those of the state."""
+    """Return, by client, the files that it may still have and that differ from the state."""
     pki, found = record.pki, {}
     for name, files in pki.former_files.items():
         current = pki.issued_to(name).current

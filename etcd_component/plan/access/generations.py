@@ -1,4 +1,7 @@
-"""The warning about a generation counter that decreases, as with an outdated stack file."""
+"""The warning about a generation counter that decreases, as with an outdated stack file.
+
+A generation is a number in the configuration that the user raises to replace a password or a key.
+"""
 
 from collections.abc import Iterator
 from typing import Final
@@ -12,7 +15,7 @@ from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 
 _TIMERS: Final = {backup.USER: Text("{etcd_backup}"), defrag.USER: Text("{etcd_defrag}")}
-"""The parameter that declares each timer's user."""
+"""The parameter that declares the etcd user of the backup timer and of the defrag timer."""
 
 
 def warn_if_lowered(plan: ClusterPlan) -> Iterator[PlanProblem]:

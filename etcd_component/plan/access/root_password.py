@@ -37,7 +37,8 @@ def refuse_unknown_password(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse an update that would not know root's current password."""
     previous, cluster = plan.previous, plan.cluster
     if adopted_cluster.is_undecided(previous, cluster):
-        # No node is claimed yet, so none has used a password that a refused update recorded.
+        # The adoption has not changed any node yet. A password that a refused update left in the
+        # state was therefore never used, and may be changed freely.
         return
     number = cluster.settings.root_password_generation
     if previous.is_formed and max(number - 1, 1) not in previous.access.root_passwords:

@@ -42,7 +42,10 @@ class CertLoginsPlan:
     turns_on: bool
     turns_off: bool
     unfit_cas: tuple[Authority, ...]
-    """The declared CAs that are not for logins, although a member allows such logins now."""
+    """The declared CAs that were not made for logins by certificate.
+
+    Empty unless a member already allows such logins.
+    """
     beginning: tuple[str, ...]
     """The clients that begin to log in by certificate."""
     ending: tuple[str, ...]
@@ -75,12 +78,15 @@ class AccessPlan:
     switches_pruning: bool
     """`etcd_unmanaged_access` changes, which turns the removal of unmanaged users on or off."""
     has_changes: bool
-    """A user, a role, the generation of a password or the pruning changes."""
+    """A user, a role, a password's generation or `etcd_unmanaged_access` changes."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClientNeed:
-    """What the update asks of some clients: a row of the table in `advice.clients`."""
+    """Something that clients must do because of the update, and which clients must do it.
+
+    `need` is a row of the table in `advice.clients`.
+    """
 
     need: Need
     users: tuple[str, ...]
@@ -90,6 +96,9 @@ class ClientNeed:
     kinds: frozenset[str]
     """The kinds of program that may log in as the concerned users."""
     delivered: tuple[Client, ...]
-    """The clients with `hosts` that are among the concerned users, or that replace them."""
+    """The clients with `hosts` that are concerned, or that replace a concerned user.
+
+    The update itself writes (delivers) the files of these clients.
+    """
     by_hand: frozenset[str]
     """The kinds of the concerned programs whose files the update does not deliver."""

@@ -63,7 +63,7 @@ def build_plan(
 def is_half_applied(previous: ClusterRecord) -> bool:
     """Return whether an unfinished update may have changed users, roles or passwords in etcd.
 
-    Reverting its edit then changes etcd too.
+    If so, an update that reverts the edit must change etcd too.
     """
     access, users = previous.access, previous.declared.get("users", {})
     roles = {
@@ -119,9 +119,9 @@ def _find_dropped(previous: ClusterRecord, after: _Document) -> Iterator[AccessE
 
 
 def _has_other_grants(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Return whether the recorded step of a user or role has other grants than are declared.
+    """Return whether the state has other grants for a user or role than the configuration.
 
-    An interrupted update can leave such a step behind.
+    Each user and role has its own Pulumi resource, which an interrupted update may have changed.
     """
     users, roles = (previous.access.managed.get(kind, {}) for kind in ("user", "role"))
     return any(

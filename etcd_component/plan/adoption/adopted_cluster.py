@@ -37,16 +37,17 @@ def build_plan(
         has_begun=recorded.has_begun,
         is_corrected=recorded.found is not None and not recorded.has_begun,
         enables_auth=settings.requires_login and not found.auth,
-        # Do not make the guard steps wait for each other if the update lifts the safeguard or takes
-        # back a destroy. One dead machine would otherwise keep the other nodes protected, or keep
-        # them from getting the guard steps that the next destroy has to delete.
+        # Deleting an instance's step `guard` during an adoption restarts its member, so these steps
+        # are chained. Do not chain them if the update lifts the safeguard or follows an unfinished
+        # destroy. One dead machine would otherwise keep the other nodes protected, or keep them
+        # from getting the guard steps that the next destroy has to delete.
         orders_guards=not (lifts_safeguard or destroy),
         notified=frozenset(notified),
     )
 
 
 def is_undecided(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Return whether the cluster is to be adopted, and no node is claimed yet."""
+    """Return whether the cluster is to be adopted, and the adoption has changed no node yet."""
     return bool(cluster.settings.adopt) and not previous.adoption.has_begun
 
 

@@ -15,7 +15,8 @@ from etcd_component.text.words import join_words
 
 def refuse_unsupported_edits(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse edits that turn authentication off, or need a certificate that cannot be issued."""
-    # When an adoption begins, its inspection compares the inventory with the members.
+    # Skip these checks before an adoption has begun, because its inspection of the members compares
+    # them with the inventory.
     if not plan.cluster.settings.adopt or plan.previous.adoption.has_begun:
         yield from _refuse_auth_off(plan)
         yield from _refuse_missing_ca_key(plan)
@@ -85,7 +86,10 @@ def warn_if_auth_is_off(plan: ClusterPlan) -> Iterator[PlanProblem]:
 
 
 def warn_of_expiring_certificates(plan: ClusterPlan) -> Iterator[PlanProblem]:
-    """Warn of kept certificates that are due for a renewal, which needs the key of their CA."""
+    """Warn of certificates from before the adoption that are due for renewal.
+
+    Without the key of their CA, the update cannot renew them.
+    """
     settings = plan.cluster.settings
     kept = plan.previous.pki.kept_certificates if settings.keeps_certificates else {}
     ends = {name: first.end for name, pem in kept.items() if (first := certificates.first(pem))}

@@ -1,4 +1,7 @@
-"""The patch upgrade that members of another tool get when their adoption restarts them."""
+"""The upgrade to a later patch release during an adoption, which restarts each member anyway.
+
+It applies only to members that another tool, such as Pigsty, has installed.
+"""
 
 from collections.abc import Collection, Iterator
 from dataclasses import replace

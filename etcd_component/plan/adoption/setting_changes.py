@@ -1,4 +1,4 @@
-"""The settings of a running member that its adoption changes."""
+"""The differences between a running member's etcd settings and those after its adoption."""
 
 from collections.abc import Mapping
 from typing import Final

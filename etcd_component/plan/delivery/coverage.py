@@ -1,6 +1,8 @@
 """Which Patroni scopes get their files from an update, and which certificates stay valid.
 
-A credential rotation keeps a client's former certificates valid until its servers use new ones.
+An update writes (delivers) the files of each client that has `hosts`. When it revokes such a
+client's certificate, it keeps the certificate valid until those hosts use a new one, the
+*successor*.
 """
 
 from etcd_component.advice.clients import PATRONI

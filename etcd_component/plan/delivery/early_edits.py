@@ -1,4 +1,9 @@
-"""The checks of an edit against what the review has seen on the servers of clients."""
+"""Refusals and warnings for edits that come before the clients' machines are ready for them.
+
+The *servers* of a client are its `hosts`, such as Patroni's database servers. The checks before an
+update (the review) inspect them. An *invalidation* is an edit that makes a CA or a certificate stop
+working at once. An *obstacle* is one reason why a server may not survive such an edit.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -37,8 +42,8 @@ _END_LOGINS = _HELD | {table.ROOT_PASSWORD, table.LOST_PERMISSIONS, table.PRUNIN
 def needs_inspection(plan: ClusterPlan) -> bool:
     """Return whether the review must inspect the servers of clients.
 
-    It must if the edit ends a login, a certificate or a CA that they may use, and no credential
-    rotation is sure to wait for them.
+    It must if the edit ends a login, a certificate or a CA that the servers may use, and the update
+    is not sure to keep that credential valid until they have switched.
     """
     has_patroni = any(each.kind == table.PATRONI for each in plan.delivery.clients)
     ends_login = any(
@@ -51,7 +56,7 @@ def needs_inspection(plan: ClusterPlan) -> bool:
 
 
 def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Refuse to end a CA or a certificate while a server is not verified to do without it."""
+    """Refuse to end a CA or a certificate until each server is seen to work without it."""
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
         for invalidation in seen.invalidations:
@@ -70,7 +75,10 @@ def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
 
 
 def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Warn of the servers that may be locked out by an edit that is accepted or half done."""
+    """Warn of the servers that an edit may lock out, if the edit is not refused.
+
+    That is the case if the user has accepted a demotion, or if some member has the edit already.
+    """
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
         for invalidation in seen.invalidations:
@@ -158,7 +166,7 @@ class Evidence:
         return delivered.difference(*(each.prefixes for each in found))
 
     def _delivered_scopes(self) -> ScopesReading:
-        """Return Patroni's keys without the scopes whose files are copied by hand.
+        """Return Patroni's keys without the scopes whose files the user copies by hand.
 
         Those scopes have a check of their own.
         """
@@ -194,7 +202,10 @@ class Evidence:
 
 
 def _compare_with_edit(report: DeliveryReport, invalidation: Invalidation) -> DeliveryReport:
-    """Return the report with its certificates compared with the edit instead of the state."""
+    """Return the report, with its certificates marked as outdated if the edit breaks them.
+
+    The original report compares the certificates with the state instead.
+    """
 
     def compared(seen: FoundSettings) -> FoundSettings:
         others = tuple(each for each in seen.differs if each not in {CERTIFICATE, TRUST})
@@ -208,9 +219,10 @@ def _compare_with_edit(report: DeliveryReport, invalidation: Invalidation) -> De
 def _ways_out(
     plan: ClusterPlan, seen: Evidence, invalidation: Invalidation, found: Sequence[ServerObstacle]
 ) -> Iterator[str]:
-    """Yield the ways out of a refusal.
+    """Yield the pieces of advice on how to get past a refusal.
 
-    A refused update delivers nothing, so only an update without the edit can bring missing files.
+    A refused update writes no files on the servers, so only an update without the edit can bring
+    the missing files.
     """
     if not invalidation.first_step and all(each.reason is Reason.UNKNOWN_SERVERS for each in found):
         yield "If that takes an update, leave this edit out of it"

@@ -1,6 +1,7 @@
-"""The edits that end a CA or a certificate at once, without waiting for clients' servers.
+"""Invalidations: edits that make a CA or a certificate stop working at once.
 
-A credential rotation cannot hold these valid, so the servers must be ready before the edit.
+Other changes of credentials keep the former ones valid until the client's servers (its `hosts`) use
+the new ones. That is impossible for these edits, so the servers must be ready beforehand.
 """
 
 from collections.abc import Callable, Iterator
@@ -22,15 +23,15 @@ class Invalidation:
     """An edit that ends a CA or a certificate at once, and what it needs on clients' servers."""
 
     event: str
-    """What happens, as a clause."""
+    """A clause for messages that says what happens, such as "CA 1 is removed"."""
     successor: Successor
     """The new credentials that the servers must have before the edit."""
     spares: Callable[[FoundSettings], bool]
     """A test of whether a server's files still work after the edit, even if they are outdated."""
     suspects: tuple[Client, ...]
-    """The clients that must be verified.
+    """The clients whose servers must be shown to survive the edit.
 
-    Other clients count only if they are seen to be cut off.
+    Any other client is checked only if one of its programs is seen with files that the edit breaks.
     """
     has_begun: bool
     """Whether a member has the edit already, so that a refusal would leave it half done."""
@@ -39,7 +40,10 @@ class Invalidation:
 
 
 def may_wait(plan: ClusterPlan) -> bool:
-    """Return whether the update has servers to inspect, and is not an urgent recovery."""
+    """Return whether the update may wait for the servers of clients.
+
+    It may if it changes an existing cluster, some client has `hosts`, and it is no urgent recovery.
+    """
     is_recovery = (
         plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
     )
@@ -51,8 +55,8 @@ def find_all(plan: ClusterPlan) -> list[Invalidation]:
 
     The renewal of a CA is not among them, because former files still work.
     """
-    # An edit that skips steps of a CA rotation has its own refusal, which no file on a server would
-    # lift.
+    # An edit that skips steps of a CA rotation is refused by another check. New files on the
+    # servers would not lift that refusal, so do not ask for them.
     if not may_wait(plan) or ca_rotation.skips_steps(plan):
         return []
     return [*_find_signer_change(plan), *_find_removed_cas(plan), *_find_revocations(plan)]

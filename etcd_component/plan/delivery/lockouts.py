@@ -1,6 +1,8 @@
-"""The warning about servers that the end of a credential rotation locks out.
+"""The warning about clients' machines that lose access when former credentials end.
 
-A rotation normally waits for all servers. With `etcd_accept_demotion` it ends without them.
+A credential rotation replaces a client's login or certificate. It normally keeps the former one
+valid until all of the client's servers (its `hosts`) use the new one. With `etcd_accept_demotion`
+it ends without waiting for them.
 """
 
 from collections.abc import Iterator, Mapping
@@ -32,9 +34,9 @@ _FIXED_LOGIN = "it reads its login from a variable, a flag or a file that update
 
 
 def are_predicted(plan: ClusterPlan) -> bool:
-    """Return whether the review looks for servers that a rotation locks out.
+    """Return whether the checks before the update look for servers that will be locked out.
 
-    It does not during a recovery, which must not be delayed.
+    They do not during a recovery, which must not be delayed.
     """
     kinds = {each.kind for each in plan.delivery.rotations.unfinished}
     is_recovery = any(each.operation in RECOVERIES for each in plan.operations)
@@ -72,7 +74,7 @@ def _warning(
         harm = "Patroni then demotes its primary, or risks two primaries when a pause ends"
     way = Text("{harm}. To wait for them instead, delete {etcd_accept_demotion}.", harm=harm)
     lines = by_hand(Action.DECIDE, join(".\n  ", [*(each.text for each in found), way]))
-    # Drop this warning after the update (`afterwards`), because the delivery then reports which
+    # Drop this warning after the update (`afterwards`), because the update then reports which
     # servers were in fact locked out.
     return PlanProblem(
         plan.place, text, lines, is_warning=True, rank=Rank.URGENT, separator=":\n  ", afterwards=""
@@ -85,7 +87,7 @@ def _obstacles(
     seen: Mapping[str, Reports],
     reading: ScopesReading,
 ) -> Iterator[ServerObstacle]:
-    """Yield the obstacles that the delivery is not going to remove."""
+    """Yield the reasons why servers will lack the new credentials even after this update."""
     if not (needed := verification.needed_by(plan.delivery, rotation)):
         return
     after = {
@@ -104,7 +106,10 @@ def _obstacles(
 
 
 def _predict_report(plan: ClusterPlan, client: Client, report: DeliveryReport) -> DeliveryReport:
-    """Predict a server's report after the delivery, from its comparison with the last update."""
+    """Return the report that a server is expected to give once it has this update's files.
+
+    `report` compares the server with the files of the last update.
+    """
     new = _new_parts(plan, client)
     current = FoundSettings(client.user.name, certificate="delivered", login_works=True)
 

@@ -1,8 +1,10 @@
 """Decisions on whether each Patroni can log in again, and whether an update may end its token.
 
-Patroni keeps using its token, so a wrong login shows only when the token ends. Patroni then demotes
-the primary at once. A pause would only defer the demotion, so it lifts no refusal here.
-`stored_logins` puts these decisions into words.
+Patroni keeps using its etcd auth token, so a wrong login in its configuration shows only when the
+token becomes invalid. Patroni then demotes the primary at once. A pause would only defer the
+demotion, so it lifts no refusal here. `stored_logins` puts these decisions into words.
+
+A *delivery* writes a client's files on its `hosts`, and reloads the programs that read them.
 """
 
 from dataclasses import dataclass
@@ -29,11 +31,11 @@ class Verdict(Enum):
 
     SAFE = auto()
     UNKNOWN = auto()
-    """The update warns, and goes on."""
+    """The login could not be checked. The update warns, and goes on."""
     TO_CORRECT = auto()
     """The update delivers the recorded files, reloads Patroni, and decides again."""
     UNSAFE = auto()
-    """Its login is rejected or was not seen to be loaded, and the update cannot change that."""
+    """The login is rejected, or Patroni was not seen to load it. The update cannot fix that."""
 
 
 class UpdateVerdict(Enum):
@@ -42,7 +44,7 @@ class UpdateVerdict(Enum):
     PROCEED = auto()
     REFUSE = auto()
     DEFER = auto()
-    """The update does only what ends no token, and then fails."""
+    """The update runs only the steps that invalidate no token, and then fails."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,12 +75,12 @@ class Trial:
 
 @dataclass(frozen=True, slots=True)
 class Patroni:
-    """A Patroni that has a member key, even if it is late in renewing that key."""
+    """A Patroni process that has a member key in etcd, even if it is late in renewing the key."""
 
     scope: Scope
     member: Server
     trial: Trial | None
-    """None if no server has reported on it."""
+    """The attempt to log in with its settings; None if no server has reported on this Patroni."""
     verdict: Verdict
 
 
@@ -122,7 +124,7 @@ def with_verdict(verdict: Verdict, plan: ClusterPlan, seen: LoginsView) -> list[
 
 
 def trials_to_correct(stack: StackPlan, plan: ClusterPlan) -> list[Trial]:
-    """Return the trials of the Patronis that get the recorded files before the steps."""
+    """Return the trials of the Patronis whose files are corrected before the update's steps."""
     seen = stack.observed.logins.get(plan.cluster.name, LoginsView())
     return trials_of(with_verdict(Verdict.TO_CORRECT, plan, seen))
 

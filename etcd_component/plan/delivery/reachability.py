@@ -1,6 +1,7 @@
 """The voters that each Patroni depends on, decided from the probes of database servers.
 
-`reachability_problems` puts these decisions into words.
+A probe is a server's attempt to connect to the voters. `reachability_problems` puts these decisions
+into words.
 """
 
 from collections.abc import Iterator, Mapping
@@ -20,7 +21,7 @@ Reports = Mapping[str, Mapping[str, DeliveryReport]]
 
 
 def find_guarded_removal(stack: StackPlan, plan: ClusterPlan) -> Departure | None:
-    """Return the removal that the servers in `hosts` must be asked about, if there is one."""
+    """Return the removal of voters that must be checked from Patroni's `hosts` first, or None."""
     if tokens.recovers_cluster(plan) or not login_verdicts.patroni_clients(plan):
         return None
     removals = (each for each in plan.departures if each.change is DepartureKind.REMOVAL)
@@ -78,7 +79,10 @@ def _find_primary(scope: Scope) -> str:
 def judge(
     plan: ClusterPlan, reading: ScopesReading, reports: Reports, voters: Mapping[str, str]
 ) -> Reachability:
-    """Match the probes of the `voters`, which are endpoints by name, with Patroni's members."""
+    """Return which of the `voters` each Patroni can reach, according to its server's probes.
+
+    `voters` maps names to endpoints.
+    """
     prefixes = [each.permission.key for each in login_verdicts.patroni_clients(plan)]
     reading = assume_primaries(reading, ScopesReading())
     reaches, unchecked = [], []

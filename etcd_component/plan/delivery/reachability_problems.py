@@ -21,7 +21,8 @@ from etcd_component.text.words import inflect, join_words, sentence
 def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse `--replace` for the only voter that a primary reaches.
 
-    That member leaves among the steps, so the check before the deletions would come too late.
+    Removals are normally checked just before Pulumi's deletions, at the end of the update. A
+    replaced member leaves earlier, so that check would come too late.
     """
     replaced = replaced_members(stack)
     for plan, seen in _judge_probes(stack):
@@ -39,7 +40,7 @@ def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn of the removals, restarts and new addresses that may cut off a primary."""
     for plan, seen in _judge_probes(stack):
         removal = reachability.find_guarded_removal(stack, plan)
-        # An update has its own check of a removal, which comes after the joins.
+        # Warn only in a preview. An update checks the removal later, after new members have joined.
         if removal and stack.run.is_preview:
             yield from _warn_of_removal(plan, removal, seen)
             yield from _warn_of_unchecked(plan, removal.going, seen)
@@ -141,7 +142,10 @@ def advise_on_failures(
 
 
 def _judge_probes(stack: StackPlan) -> Iterator[tuple[ClusterPlan, Reachability]]:
-    """Judge the probes that the review has made together with its trial of the logins."""
+    """Yield each cluster's plan, with the voters that each of its Patronis can reach.
+
+    The servers probed the voters before the update, when they also tried Patroni's logins.
+    """
     for name, view in stack.observed.logins.items():
         plan = stack.cluster(name)
         voters = reachability.endpoints_before(plan)

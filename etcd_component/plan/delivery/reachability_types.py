@@ -22,9 +22,10 @@ class Reach:
     """The voters that a Patroni with `use_proxies` lacks in its settings, and never learns of."""
 
     def depends_on(self, voters: Collection[str]) -> bool:
-        """Return whether Patroni reaches only some of these voters, and cannot use another one.
+        """Return whether all voters that Patroni reaches are among `voters`.
 
-        At least one other voter must have failed its probe, or be missing from Patroni's settings.
+        Return False unless it reaches some voter, and a voter outside `voters` has failed its probe
+        or is missing from Patroni's settings.
         """
         misses_others = any(name not in voters for name in (*self.failures, *self.unlisted))
         return bool(self.reached) and {*self.reached} <= {*voters} and misses_others
@@ -32,7 +33,10 @@ class Reach:
 
 @dataclass(frozen=True, slots=True)
 class Reachability:
-    """What the servers in `hosts` have shown, except in the scopes of `etcd_accept_demotion`."""
+    """Which voters the Patronis can reach from the servers in their clients' `hosts`.
+
+    The scopes of `etcd_accept_demotion` are left out.
+    """
 
     reaches: Sequence[Reach] = ()
     unchecked: Sequence[Scope] = ()
@@ -63,7 +67,7 @@ class Reachability:
 
 @dataclass(frozen=True, slots=True)
 class RemovalCheck:
-    """What was seen just before voters leave."""
+    """The observations that are made just before voters are removed."""
 
     seen: Reachability
     endpoints: Mapping[str, Endpoint]

@@ -1,4 +1,9 @@
-"""The credentials that an edit retires from clients with `hosts`, and their successors."""
+"""The plan of credential rotations, for the clients that have `hosts`.
+
+When an edit retires a client's login or certificate, a rotation *holds* it: the credential stays
+valid until the client's servers (its `hosts`) use the new one. The *successors* are the clients
+with the new credentials: the client itself, or the clients that replace it.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
@@ -19,7 +24,8 @@ def build_plan(
 ) -> DeliveryPlan:
     """Return the delivery plan, with this edit's rotations added to the recorded ones.
 
-    No edit ends a recorded rotation. Only the delivery does, when it releases the held credentials.
+    No edit ends a recorded rotation. It ends only when an update, after writing the clients' files,
+    releases the held credentials.
     """
     clients = tuple(each for each in cluster.settings.clients if each.delivery)
     recorded = previous.access.rotations
@@ -45,7 +51,7 @@ def build_plan(
 
 
 def recorded_clients(previous: ClusterRecord) -> dict[str, tuple[Kind, str]]:
-    """Return the kind and the keys of each client of the last complete update, by name."""
+    """Return the kind and the key or prefix of each client of the last complete update, by name."""
     declared, found = previous.declared, {}
     for name, kind in declared.get("clients", {}).items():
         keys = (Permission(*each).key for each in declared["roles"].get(name, ()))
@@ -73,10 +79,11 @@ def _former_clients(previous: ClusterRecord, clients: Sequence[Client]) -> list[
 def _find_half_created(
     previous: ClusterRecord, clients: Sequence[Client]
 ) -> Iterator[tuple[str, tuple[Kind, str]]]:
-    """Yield name, kind and keys of the clients that may be recorded only by their role's step.
+    """Yield name, kind and key prefix of each client that an interrupted update may have made.
 
-    No step records a kind, so assume that of a new client with the same access to related keys.
-    Prefer Patroni, whose rotation has the strictest checks.
+    The state then has the client's role but not its kind. So assume the kind of a newly declared
+    client with the same access to overlapping keys. Prefer Patroni, whose rotation has the
+    strictest checks.
     """
     new = [each for each in clients if each.name not in previous.declared.get("clients", ())]
     for name, grants in previous.access.managed.get("role", {}).items():
@@ -121,7 +128,7 @@ def _successors(
 def _retired_login(previous: ClusterRecord, cluster: Cluster, client: str) -> Hold:
     """Return a hold of the client's users that are removed or get a new password.
 
-    It includes those of their roles that are removed.
+    The hold also covers the roles of these users that the edit removes.
     """
     before = previous.declared.get("users", {})
     existing = {

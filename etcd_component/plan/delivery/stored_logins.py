@@ -1,4 +1,9 @@
-"""The refusals and warnings for the decisions of `login_verdicts`."""
+"""Refusals and warnings about a Patroni whose stored etcd login may not work.
+
+Such a Patroni is *unsafe*: when an update invalidates its auth token, it cannot log in again and
+demotes its primary. The update is then refused or *deferred*. A deferred update does only its
+urgent work, which invalidates no token, and then fails. `login_verdicts` makes these decisions.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -28,9 +33,10 @@ _WITHOUT_PLAN = "To do only the steps that end no token first, update without `-
 
 
 def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Refuse to end the token of an unsafe Patroni.
+    """Refuse an update that would invalidate the token of an unsafe Patroni.
 
-    A deferral changes the dependencies of steps, so the engine would stop it under a saved plan.
+    Under a saved plan, also refuse an update that would be deferred. A deferral changes the
+    dependencies of steps, and Pulumi would reject that deviation from the plan.
     """
     for plan, seen in _observed_logins(stack):
         verdict = login_verdicts.judge_update(stack, plan, seen)
@@ -113,8 +119,8 @@ def fault(trial: Trial) -> str:
 def _is_at_risk(stack: StackPlan, plan: ClusterPlan) -> bool:
     """Return whether the warning about unchecked logins must mention a demotion.
 
-    A restore has its own warning. If arguments are unknown in a preview, the update tries the
-    logins itself.
+    It need not for a restore, which has its own warning. Nor need it if the configuration has
+    values that are unknown in a preview, because the update then tries the logins itself.
     """
     return tokens.may_end(stack, plan) and not (plan.restore or stack.configuration.unknown)
 
@@ -143,7 +149,8 @@ def _ways_out(stack: StackPlan, plan: ClusterPlan, seen: LoginsView, *more: str)
 def _certificate_advice(plan: ClusterPlan, trials: list[Trial]) -> str:
     """Return advice for a client that may need a new certificate.
 
-    Only a certificate that the state has recorded can be delivered before the steps.
+    Patroni's files are corrected before the update's steps, and only with a certificate that is
+    already in the state. So a new certificate takes an update of its own.
     """
     if tokens.can_take_back(plan):
         return "If the client needs a new certificate, first run an update without this edit"

@@ -1,6 +1,7 @@
-"""Which updates end the tokens of clients, and which parts of an update are too urgent to wait.
+"""Which updates invalidate the auth tokens of clients, and which work is too urgent to wait.
 
-`down` always means the voters that do not serve.
+A client whose token ends must log in again. The parameter `down` always names the voters that do
+not serve. A *rollout* is the step that restarts a member to apply new files.
 """
 
 from collections.abc import Collection, Sequence
@@ -64,13 +65,14 @@ def repaired_members(stack: StackPlan, plan: ClusterPlan, down: Collection[str])
 def can_take_back(plan: ClusterPlan) -> bool:
     """Return whether the user could revert the edit, so that no token would end.
 
-    Reverting a half-done operation ends tokens too, and the renewal of a CA needs no edit.
+    That is impossible during a half-done operation, whose revert ends tokens too, and during the
+    renewal of a CA, which happens without an edit.
     """
     return not (plan.previous.under_way or is_half_applied(plan.previous) or plan.pki.trust.renewed)
 
 
 def recovers_cluster(plan: ClusterPlan) -> bool:
-    """Return whether the update recovers a whole cluster, and so waits for no client's server."""
+    """Return whether the update recovers a whole cluster, and so must not wait for clients."""
     return bool(
         plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
     )
@@ -153,9 +155,10 @@ def _may_restart(plan: ClusterPlan, member: MemberPlan) -> bool:
 
 
 def _is_repaired(plan: ClusterPlan, member: MemberPlan) -> bool:
-    """Return whether the member's repair counter is higher than in its last rollout.
+    """Return whether the member's `etcd_repair` is higher than in its last rollout.
 
-    A repair lasts until the rollout, which restarts a member whose files were edited by hand.
+    Compare with the rollout, because a repair is not finished until that step has restarted a
+    member whose files were edited by hand.
     """
     rollout = plan.previous.instance(member.name).rollout
     return member.instance.repair > (rollout.counters.repair if rollout else 0)

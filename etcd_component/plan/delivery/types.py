@@ -1,4 +1,8 @@
-"""Which clients get their files from an update, and what stays valid until they use them."""
+"""Which clients get their files from an update, and what stays valid until they use them.
+
+A credential rotation *holds* a client's former login or certificate: it keeps the credential valid
+until all of the client's `hosts` use the new one.
+"""
 
 from dataclasses import dataclass, field
 
@@ -12,7 +16,10 @@ __all__ = ["CredentialRotation", "CredentialRotations", "Deferral", "DeliveryPla
 
 @dataclass(frozen=True, slots=True)
 class Deferral:
-    """An update that must end no token, but has urgent work. It does that work, and then fails."""
+    """An update that does only its urgent work, and then fails.
+
+    Its other steps would invalidate the auth token of a Patroni that may be unable to log in again.
+    """
 
     serving: frozenset[str]
     """The serving voters, which only get their files.

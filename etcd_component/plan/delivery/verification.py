@@ -1,7 +1,9 @@
-"""The rule for whether the servers of a client are verified to use a new login, certificate or CA.
+"""The rule for whether a client's servers are verified to use a new login, certificate or CA.
 
-An update, its review and the status all apply this rule. A server that was not observed is never
-verified.
+The *servers* of a client are its `hosts`. A server is *verified* if its programs were seen to use
+the new credential, the *successor*. A server that was not observed is never verified. An *obstacle*
+is one reason why a server is not verified. An update, the checks before it and the status all apply
+this rule.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -145,7 +147,7 @@ def uncovered_scopes(
 
 
 def needed_by(plan: DeliveryPlan, *rotations: CredentialRotation) -> Successor:
-    """Return what must be verified before these rotations end."""
+    """Return the kinds of new credential that servers must use before these rotations end."""
     hold, needed = CredentialRotations(rotations).hold, Successor(0)
     if hold.users:
         needed |= Successor.LOGIN
@@ -247,8 +249,8 @@ def _server_obstacles(
                 yield _obstacle(address, *found, prefix)
     elif report.error:
         yield _obstacle(address, Reason.UNDELIVERABLE, join(": ", [address, report.error]))
-    # A Patroni that was not found here shows up by its member key. Another program leaves no such
-    # trace, so judge it by the delivered files.
+    # If no Patroni was found on this server, `_member_obstacles` notices a running one by its
+    # member key. Other programs have no such key, so judge them by the files on the server.
     elif client.kind != PATRONI or report.settings.certificate:
         if lacks := _describe_missing(report.settings, successor):
             yield _obstacle(address, Reason.OUTDATED, join(" ", [address, lacks]))
@@ -259,7 +261,7 @@ def _server_obstacles(
 def _judge_program(
     client: Client, address: str, program: ClientProgram, error: str, successor: Successor
 ) -> tuple[Reason, str, str] | None:
-    """Return the first reason that applies, with its text and its fix."""
+    """Return why a program is not verified, as reason, text and fix; None if it is verified."""
     name = _PROGRAMS.get(client.kind, program.unit or client.name)
     who = join(" on ", [name if program.is_running else f"the stopped {name}", address])
     settings, lacks = program.settings, _describe_missing(program.settings, successor)
@@ -284,10 +286,10 @@ def _judge_program(
 def _judge_process(
     client: Client, who: str, program: ClientProgram, error: str, successor: Successor
 ) -> tuple[Reason, str, str] | None:
-    """Return why a running program may not have loaded its new files, or None.
+    """Return reason, text and fix if a running program may not have loaded its new files.
 
-    Patroni reads its certificates and CAs for each connection. A Kubernetes API server reads only
-    its certificates again.
+    Patroni reads its certificates and CAs for each connection, so only its login needs a reload. A
+    Kubernetes API server rereads only its certificates, and needs a restart for anything else.
     """
     cause = Text(" ({error})", error=error) if error else ""
     if client.kind == PATRONI:

@@ -1,1 +1,1 @@
-"""The plan of what an update can take back after a destroy that has not finished."""
+"""The plan for an update that follows an unfinished destroy, and keeps the cluster if it can."""

@@ -1,8 +1,9 @@
 """The members that an unfinished destroy has erased, and the advice for a recovery.
 
-With `--continue-on-error`, Pulumi keeps only what the failed steps depend on. It uninstalls the
-other nodes, and deletes the CA and root's password, so no update can continue that cluster. The
-preview, the status, `destroy` and `inspect` all take their wording from here.
+If a step of `pulumi destroy --continue-on-error` fails, Pulumi keeps only the resources that the
+failed step depends on. It uninstalls the other nodes, and deletes the CA and root's password, so no
+update can continue that cluster. The preview, the status, `destroy` and `inspect` all take their
+wording from here.
 """
 
 from collections.abc import Iterator, Mapping
@@ -61,7 +62,8 @@ class Remains:
 def find_remains(record: ClusterRecord) -> Remains | None:
     """Return what is left, or None unless an unfinished destroy has uninstalled a member.
 
-    During an adoption, a destroy hands the members back instead.
+    Also return None during an adoption, because a destroy then returns the members to the tool that
+    ran them before, and erases nothing.
     """
     if Operation.DESTROY not in record.under_way or record.adoption.is_pending:
         return None
@@ -89,7 +91,11 @@ def _infer_kept(record: ClusterRecord) -> Kept:
 
 
 def advise_removal(*, shares_stack: bool) -> Remedy:
-    """Return the remedy that removes a cluster. A destroy would remove the other clusters too."""
+    """Return the remedy that removes a cluster.
+
+    If the cluster shares its stack, advise deleting its declaration, because a destroy would remove
+    the other clusters too.
+    """
     if not shares_stack:
         return Remedy("run {destroy}", destroy=DESTROY)
     return Remedy(

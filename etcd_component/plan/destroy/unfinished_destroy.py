@@ -1,4 +1,4 @@
-"""The plan for an update that takes back an unfinished destroy."""
+"""The plan for an update that brings a cluster back after a destroy has stopped halfway."""
 
 from etcd_component.model import Cluster
 from etcd_component.plan.types import UnfinishedDestroy

@@ -1,1 +1,1 @@
-"""Checks of the use of Pulumi: options, saved plans, reviews and migrated states."""
+"""Checks of how Pulumi is used: its options, saved plans, and migrated states."""

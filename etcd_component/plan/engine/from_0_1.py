@@ -1,7 +1,7 @@
 """The refusal of removals in the first update after a migration from release 0.1.
 
 Pulumi deletes a resource by running the script that the state has for it. A converted state has no
-such scripts until its first update has finished.
+such scripts until its first update has finished, so a removal could not run on the machines.
 """
 
 from collections.abc import Iterator
@@ -26,7 +26,8 @@ def migrating_clusters(previous: StackRecord) -> list[str]:
 def refuse_early_removal(plan: StackPlan) -> Iterator[PlanProblem]:
     """Refuse any removal during a migration.
 
-    A missing monitor counts as removed only if no other call can declare it.
+    A missing monitor counts as removed only if this configuration describes the whole stack.
+    Otherwise another part of the Pulumi program may still declare the monitor.
     """
     previous, monitor = review_scope.records_under_review(plan), plan.configuration.monitor
     declared = {each.cluster.name: each for each in plan.clusters}

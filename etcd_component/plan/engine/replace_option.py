@@ -1,7 +1,8 @@
 """Refusals of unsafe uses of `--replace`, `--target-replace` and `pulumi state taint`.
 
-Pulumi replaces the single resource, which could uninstall a running member, and does not tell the
-program. So the program reads the command line of the `pulumi` that runs it, and the state.
+Pulumi replaces just the named resource, which could uninstall a running member, and does not tell
+the program. So the program finds such resources itself, in the state and on the command line of the
+`pulumi` process that runs it.
 """
 
 import re
@@ -21,11 +22,14 @@ from etcd_component.state.records.stack import ResourceRecord, StackRecord
 class RefusedReplacement(InvalidInventory):
     """The refusal of a replacement, for the whole stack.
 
-    The first review of a run raises it, before any cluster is changed.
+    It is raised when the run's first cluster is checked, before any cluster is changed.
     """
 
     subject = ""
-    """The owners of the resources, such as `cluster a`, which may not be under review."""
+    """The owners of the resources, such as `cluster a`.
+
+    They need not be the clusters that are being checked.
+    """
 
     @classmethod
     def from_plan(cls, plan: StackPlan) -> Self:

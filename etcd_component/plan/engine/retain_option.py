@@ -26,7 +26,7 @@ def advise_real_removal(subject: str = "it") -> Remedy:
 
 
 def warn_if_still_in_effect(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Warn if users, roles or services stay although the update no longer has their steps."""
+    """Warn of users, roles and services that Pulumi drops from the state but does not remove."""
     for plan in stack.clusters:
         declared = {each.name for each in plan.present}
         gone = tuple(f"{name}-" for name in plan.previous.instances.keys() - declared)

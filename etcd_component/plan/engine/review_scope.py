@@ -1,4 +1,8 @@
-"""The scope of one review. A program may declare clusters in several calls, each reviewed alone."""
+"""Which clusters belong to one review, the planning and checking before an update.
+
+A Pulumi program may declare its clusters in several *calls*, such as one constructor for each
+cluster. Each call is reviewed alone, so a cluster that it lacks is not necessarily being removed.
+"""
 
 from collections.abc import Iterator
 
@@ -13,8 +17,8 @@ from etcd_component.state.records.stack import StackRecord
 def records_under_review(plan: StackPlan) -> StackRecord:
     """Return the stack's record without the clusters that another call may declare.
 
-    An undeclared cluster stays in it if this configuration takes its port or data directory,
-    because no other call can declare it then.
+    Keep an undeclared cluster if this configuration takes its port or data directory, because no
+    other call can declare that cluster then.
     """
     if plan.run.whole_stack:
         return plan.previous
@@ -40,7 +44,10 @@ def refuse_clash_with_other_calls(plan: StackPlan) -> Iterator[PlanProblem]:
 
 
 def advise_on_other_clusters(stack: StackPlan, plan: ClusterPlan) -> Iterator[str]:
-    """Yield advice on how to update only another cluster, for a refusal that heeds `--target`."""
+    """Yield advice on how to update only another cluster of the stack, with `--target`.
+
+    Use it only in a refusal that does not apply when `--target` leaves this cluster out.
+    """
     if name := min(stack.previous.clusters.keys() - {plan.cluster.name}, default=""):
         # The pattern for the cluster `etcd` would also match the steps of `etcd-b`.
         is_prefix = plan.cluster.name.startswith(f"{name}-")

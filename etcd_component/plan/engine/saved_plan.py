@@ -1,8 +1,8 @@
 """The refusal of `pulumi up --plan` if a value has changed that the saved plan relies on.
 
 A saved plan cannot leave values such as a machine's address unknown, so it assumes those of the
-last update. If one has changed, the engine would stop at the first resource that differs, when it
-has already changed others.
+last update. If such a value has changed, Pulumi would stop at the first resource that differs from
+the plan, after changing other resources. Refusing beforehand avoids that half-done update.
 """
 
 from collections.abc import Iterator

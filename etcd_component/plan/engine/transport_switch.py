@@ -1,7 +1,8 @@
-"""The refusal of an SSH transport other than that of the steps in the state.
+"""The refusal of a change of SSH transport (built-in or OpenSSH) without a converted state.
 
-The type of a step is part of its URN. Pulumi would create all steps anew and then delete the
-recorded ones, whose deletions remove the members and uninstall their nodes.
+The transport determines the Pulumi type of each step, which is part of the step's URN. After a
+change, Pulumi would create all steps anew and then delete the recorded ones. Those deletions would
+remove the members and uninstall their nodes.
 """
 
 import shlex

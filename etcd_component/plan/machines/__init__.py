@@ -1,1 +1,1 @@
-"""The plan for the claims of machines, and checks of those that are new, replaced or down."""
+"""The plan for preparing machines, and checks of machines that are new, replaced or down."""

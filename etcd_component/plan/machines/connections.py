@@ -1,6 +1,7 @@
-"""Refusals for silent SSH ports and failing uploads.
+"""Refusals for SSH ports that send no banner, and for uploads that would fail.
 
-Pulumi's plugin would hang at a silent port, and would not explain a failed upload.
+Pulumi's command provider, which runs the steps over SSH, would hang at such a port, and would not
+explain a failed upload.
 """
 
 from collections.abc import Iterator

@@ -1,4 +1,8 @@
-"""The plan of how an update claims and prepares the machine of an instance."""
+"""The plan of how an update claims and prepares the machine of an instance.
+
+The *claim* is the step that marks a machine as belonging to this stack and prepares it. A *service*
+is an optional part of a node, such as the backup timer.
+"""
 
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan.members.immutable_fields import origin
@@ -58,12 +62,14 @@ def begins_repair(applied: InstanceRecord, instance: Instance) -> bool:
 def _is_half_removed(
     previous: ClusterRecord, applied: InstanceRecord, destroy: UnfinishedDestroy | None
 ) -> bool:
-    # The node has no recorded configuration. If an update has declared the instance again since its
-    # removal began, the state shows a join instead of a removal, so count both.
+    # Without a recorded configuration, the node may be half removed by a destroy or a removal.
+    # Count an unfinished join too: if an update has declared the instance again since its removal
+    # began, the state shows a join instead.
     if applied.config is None:
         return bool(destroy or previous.under_way & {Operation.SHRINK, Operation.GROW})
-    # A removal that cannot reach the machine still deletes the rollout and the services from the
-    # state. So a member without a rollout is half removed, unless it has never had one.
+    # A removal that cannot reach the machine still deletes the rollout (the step that restarts the
+    # member) and the services from the state. So a member without a rollout is half removed, unless
+    # it has never had one.
     is_first = previous.is_migrating or previous.under_way & {Operation.CREATE, Operation.ADOPTION}
     return applied.is_present and applied.rollout is None and not is_first
 
@@ -71,9 +77,10 @@ def _is_half_removed(
 def _services_to_prune(
     applied: InstanceRecord, cluster: Cluster, instance: Instance, *, is_due: bool
 ) -> tuple[str, ...]:
-    """Return the services that the claim prunes, because no step would install or remove them.
+    """Return the services that the claim removes, because no other step manages them.
 
-    Unless a pruning `is_due`, the list does not grow, because each change runs the claim again.
+    Unless `is_due`, return only services that the recorded claim already lists, because any change
+    of the list runs the claim again.
     """
     if applied.claim is None:
         return ()

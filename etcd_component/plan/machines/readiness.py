@@ -66,7 +66,7 @@ def refuse_unusable(stack: StackPlan) -> Iterator[PlanProblem]:
 def _report_sudo_password(stack: StackPlan) -> Iterator[PlanProblem]:
     """Report a missing or wrong sudo password once for all machines.
 
-    It is a refusal if the update needs the answer of one of them, and otherwise a warning.
+    Refuse if the update depends on checking one of these machines, and otherwise warn.
     """
     failed = {each: it for each, it in stack.observed.machines.items() if it.is_of_password}
     is_needed = any(
@@ -80,7 +80,7 @@ def _report_sudo_password(stack: StackPlan) -> Iterator[PlanProblem]:
 
 
 def _warn_of_unready(answers: Mapping[HostingMachine, Answer]) -> Iterator[PlanProblem]:
-    """Warn once for each reason why machines take no login yet."""
+    """Warn once for each reason why machines do not accept an SSH login yet."""
     remedies = {machine.name: answer.remedy for machine, answer in answers.items()}
     for shared in merge_failures(
         MachineFailure(machine.name, machine.node.login.host, answer.problem)
@@ -101,8 +101,8 @@ def _warn_of_unready(answers: Mapping[HostingMachine, Answer]) -> Iterator[PlanP
 def _unchecked_warning(instance: Instance, answer: Answer) -> PlanProblem:
     """Return the warning for a machine that could not be checked.
 
-    It may have been replaced unnoticed, because some clouds give a new machine the ID of the old
-    one.
+    The machine may have been replaced unnoticed, because some clouds give a new machine the ID of
+    the old one.
     """
     text = Coded(
         "machine-not-checked",
@@ -173,7 +173,10 @@ def _no_login_problem(machine: HostingMachine, answer: Answer) -> PlanProblem:
 
 
 def _check_move(previous: ClusterRecord, instance: Instance, answer: Answer) -> PlanProblem | None:
-    """Refuse a move unless the answer has the owner file of the member's data."""
+    """Return a refusal unless the machine at the new address holds this member's data.
+
+    The owner file, whose content is in `answer`, says which member the data belongs to.
+    """
     record = dict(re.findall(r"^(\w+)=(.*)$", answer.output, re.MULTILINE))
     owner = previous.owner
     other = record.get("name", "")

@@ -1,4 +1,4 @@
-"""Checks of SSH logins. A failed one stops a preview, unless that would hold back a recovery."""
+"""Checks of SSH logins. A failed login stops a preview, unless that would delay a recovery."""
 
 from collections.abc import Iterator
 
@@ -17,9 +17,10 @@ _RECOVERIES = frozenset(
     {Operation.RESTORE, Operation.REMOVE_LOST, Operation.REJOIN, Operation.RAISE_QUOTA}
 )
 _CERTAIN = frozenset({Kind.HOST_KEY, Kind.SUDO})
-"""The kinds of failure at which Pulumi's plugin is certain to fail too.
+"""The kinds of failure at which the update's steps are certain to fail too.
 
-The review tries logins with the system's `ssh`, so other failures may not affect the plugin.
+The check tries logins with the system's `ssh`. The steps may use the SSH client of Pulumi's command
+provider instead, which other failures need not affect.
 """
 _CERTAIN_WITH_OPENSSH = _CERTAIN | {Kind.DENIED}
 

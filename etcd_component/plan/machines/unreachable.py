@@ -1,9 +1,9 @@
-"""The machines that an urgent update leaves out, because they are down.
+"""The machines that an urgent update leaves out because they are down, called *absent*.
 
-Every rollout waits until all nodes have their files. So one machine that is down would keep the
-others from getting the higher quota that brings back writes. It would also keep the user of a
-removed client from being deleted. The resources of an absent machine stay in the state as they are,
-and the next update that reaches the machine completes them.
+A member's rollout (its restart with new files) waits until all nodes have their files. So one
+machine that is down would keep the others from getting the higher quota that brings back writes. It
+would also keep the user of a removed client from being deleted. The resources of an absent machine
+stay in the state as they are, and the next update that reaches the machine completes them.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -88,7 +88,7 @@ def refuse_without_spare_voter(stack: StackPlan) -> Iterator[PlanProblem]:
 def restart_decision(
     cluster: Cluster, members: Sequence[ObservedMember]
 ) -> table.OperationDecision:
-    """Return the table's decision on restarting the running members with a higher quota."""
+    """Return whether the running members may restart with a higher quota, and if not, why."""
     voters = _voters(cluster, members)
     troubles = quorum_troubles(len(voters), sum(each.takes_part for each in voters))
     return table.decide_in_trouble(Operation.RAISE_QUOTA, troubles)

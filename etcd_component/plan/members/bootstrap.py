@@ -22,9 +22,9 @@ def build_plan(
     destroy: UnfinishedDestroy | None,
 ) -> BootstrapPlan:
     """Decide whether the instances may form a cluster, and whether they have tried before."""
-    # The stack's ID (`owner`) shows whether members may run. Without an ID none does, except in an
-    # adoption, because a node that has a member refuses a new ID. After a failed first update the
-    # ID exists, and members may run that the state does not show.
+    # Members can run only if the stack has an ID (`owner`) or adopts a cluster, because a node that
+    # has a member refuses a new ID. After a failed first update the ID exists, so members may run
+    # that the state does not show.
     may_run = previous.instances or previous.owner or (adoption and adoption.is_pending)
     has_other_founders = bool(previous.founders) and previous.founders != cluster.founders
     return BootstrapPlan(
@@ -43,9 +43,9 @@ def find_unjoined_removals(
     restore: RestorePlan | None,
     destroy: UnfinishedDestroy | None,
 ) -> tuple[Removal, ...]:
-    """Plan the removal of instances that were tried, never joined, and are now moved or deleted.
+    """Plan the removal of instances whose join never finished, if they are moved or deleted.
 
-    The cluster may list them under their former peer URL.
+    etcd may still list such an instance as a member, under its former peer URL.
     """
     recorded = previous.founders
     declared = {instance.name: instance for instance in cluster.instances}

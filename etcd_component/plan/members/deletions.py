@@ -1,4 +1,8 @@
-"""Checks that stop deletions. Pulumi runs those last, and only if the program succeeds."""
+"""Checks that stop deletions.
+
+Pulumi deletes resources last, and only if the program succeeds. So failing the program prevents the
+deletions, even after the update's other steps have run.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -47,10 +51,10 @@ def refuse_outdated_logins(plan: StackPlan) -> Iterator[PlanProblem]:
 
 
 def warn_of_former_launchers(plan: StackPlan) -> Iterator[PlanProblem]:
-    """Warn if the state has the `ssh` script of release 0.7, which fails at a sudo password.
+    """Warn if the state has release 0.7's script around `ssh`, which cannot pass a sudo password.
 
-    The warning is for the deletions that no review sees, such as those of `--replace` and of a
-    destroy.
+    Pulumi deletes with the script in the state. The warning is for deletions that this program
+    cannot check beforehand, such as those of `--replace` and of a destroy.
     """
     logins = (each.login for each in plan.previous.deletions if each.login.sudo)
     is_outdated = any(each.sudo_attempt is SudoAttempt.NONE for each in logins)
@@ -65,7 +69,7 @@ def warn_of_former_launchers(plan: StackPlan) -> Iterator[PlanProblem]:
 
 
 def refuse_leaving_without_login(plan: StackPlan) -> Iterator[PlanProblem]:
-    """Refuse to take back a destroy while a member that leaves has an outdated login."""
+    """Refuse an update after an unfinished destroy if a leaving member's SSH login is outdated."""
     if outdated := plan.observed.outdated_logins:
         yield _logins_problem(outdated)
 
@@ -73,7 +77,9 @@ def refuse_leaving_without_login(plan: StackPlan) -> Iterator[PlanProblem]:
 def _only_warns(plan: StackPlan) -> bool:
     """Return whether to warn instead of refusing.
 
-    An update fails only after its other steps, but a failed preview would prevent those too.
+    In an update, the refusal comes after the other steps and stops only the deletions. A failed
+    preview would stop those steps too, so a preview only warns in a recovery, or if the run need
+    not complete all steps.
     """
     return plan.run.is_preview and (ssh_logins.is_recovery(plan) or not plan.run.needs_all_steps)
 

@@ -1,10 +1,9 @@
-"""When an update restarts a declared learner that hides from Patroni.
+"""When an update restarts a declared learner that is to be hidden from Patroni.
 
-A hidden learner advertises a client URL with a scheme that Patroni skips.
-
-Such a learner normally restarts first, so that it is hidden before any voter stops. But its restart
-fails under an alarm, or if the learner is broken, and no recovery may depend on that. In a recovery
-the learner therefore restarts last, and not at all if only its client URL would change.
+A hidden learner advertises a client URL with a scheme that Patroni skips. Such a learner normally
+restarts first, so that it is hidden before any voter stops. But its restart fails during an etcd
+alarm, or if the learner is broken, and that must not block a recovery. In a recovery the learner
+therefore restarts last, and not at all if only its client URL would change.
 """
 
 from etcd_component.plan.types import ClusterPlan, MemberAction
@@ -33,8 +32,8 @@ def may_go_first(plan: ClusterPlan) -> bool:
 
 def find_postponed(plan: ClusterPlan) -> frozenset[str]:
     """Return the learners that keep the scheme of their client URL until the next update."""
-    # A half-done rolling restart does not count: it may be the one that hides the learner, and must
-    # then go on.
+    # Do not postpone because of a half-done rolling restart. That restart may be the one that hides
+    # the learner, and must then go on.
     continues_operation = bool(plan.previous.under_way - {Operation.RESTART})
     if plan.restore or not (_is_recovery(plan) or continues_operation):
         return frozenset()
@@ -54,7 +53,8 @@ def _is_recovery(plan: ClusterPlan) -> bool:
         _RECOVERIES.intersection(each.operation for each in plan.operations)
         or plan.pki.expired_ca
         or plan.members_to(MemberAction.SKIP)
-        # The defragmentation timers clear a NOSPACE alarm.
+        # A change of the defragmentation timers may be a recovery, because they clear a NOSPACE
+        # alarm.
         or defrag.switch
         or defrag.settings
     )

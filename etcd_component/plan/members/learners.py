@@ -44,7 +44,8 @@ def refuse_rejoin_over_limit(stack: StackPlan) -> Iterator[PlanProblem]:
 def _find_unmanaged_learners(stack: StackPlan, plan: ClusterPlan) -> dict[str, int]:
     """Return the IDs, by name, of the learners that etcd lists and the state lacks.
 
-    A learner that never started is named after its ID, and each join removes it first.
+    Skip learners that never started, which are named `member-<ID>`. Each join removes those first,
+    so they block no join.
     """
     known = {*plan.previous.members, *(each.name for each in plan.unjoined_removals)}
     return {

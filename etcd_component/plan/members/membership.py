@@ -37,7 +37,8 @@ def build_plan(
     version, arrival = cluster.settings.version, _arrival_action(previous, cluster, mode)
     trusted = pki.trust.bundle, pki.token_key.public_key
     declared = {instance.name for instance in cluster.instances}
-    # Members leave after all others have joined, so one edit may replace a whole cluster.
+    # Count the leaving members as peers too. They leave only after all joins, and may be the only
+    # running members if one edit replaces the whole cluster.
     former = [f"{name}={url}" for name, url in previous.peer_urls.items() if name not in declared]
 
     def member(instance: Instance) -> MemberPlan:
@@ -98,7 +99,10 @@ def find_undeclared(previous: ClusterRecord, cluster: Cluster) -> tuple[Undeclar
 def find_lost_removals(
     previous: ClusterRecord, cluster: Cluster, restore: RestorePlan | None
 ) -> tuple[Removal, ...]:
-    """Plan the removal of lost members. Before the cluster is formed, no member lists them."""
+    """Plan the removal of the members that are marked as lost.
+
+    There is none to remove before the cluster is formed, because no member list exists yet.
+    """
     if not (previous.is_formed and cluster.voters):
         return ()
     through = restore.seed if restore else cluster.voters[0].name
@@ -114,7 +118,7 @@ def find_lost_removals(
 def _arrival_action(previous: ClusterRecord, cluster: Cluster, mode: Mode) -> MemberAction:
     """Decide how new instances become members: by adoption, by a join or by the bootstrap.
 
-    They join even if all current members are going to leave.
+    If the cluster has members, new instances join, even if all those members are going to leave.
     """
     if mode is Mode.ADOPT:
         return MemberAction.ADOPT

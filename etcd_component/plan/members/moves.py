@@ -33,10 +33,10 @@ def count_moves(previous: ClusterRecord, instance: Instance) -> int:
 
 
 def _expects_data_from(previous: ClusterRecord, instance: Instance, restored: int) -> str:
-    """Return the former address while the node must find the member's data, and otherwise "".
+    """Return the former address of a member whose data must be found at its new one, or "".
 
-    The value stays after the move until a counter is raised, so that the next update has nothing to
-    change.
+    The value is an input of a step. It stays after the move until a rejoin, repair or restore,
+    because otherwise the next update would see a change.
     """
     if previous.moves(instance):
         return previous.instances[instance.name].address
@@ -80,10 +80,11 @@ def refuse_for_learners(plan: ClusterPlan) -> Iterator[PlanProblem]:
 
 
 def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
-    """Return whether the member list is known to have another peer URL than the declared one.
+    """Return whether etcd's member list is known to have another peer URL than the declared one.
 
-    After an interrupted update the installed URL may not be the listed one, and the edit may revert
-    it. The node then decides, because it sees the member list.
+    After an interrupted update, the state does not show which URL is listed, and the edit may be
+    going back to that URL. Return False then, and leave the decision to the node, which sees the
+    member list.
     """
     if applied.peer_url in {"", instance.peer_url}:
         return False

@@ -117,7 +117,8 @@ def _may_be_another_machine(
 ) -> bool:
     """Return whether the host key fails to prove that `holder` still has this address.
 
-    The check of the data on the machine then decides instead.
+    If so, the caller does not refuse, and leaves the decision to the later check of the data on the
+    machine.
     """
     former, own = holder.claimed_with, previous.instance(instance.name).claimed_with
     if former is None:
@@ -130,8 +131,9 @@ def _refuse_renaming(
     previous: StackRecord, clusters: Sequence[Cluster], *, whole_stack: bool
 ) -> Iterable[PlanProblem]:
     """Refuse to drop a cluster from the inventory while a new one has its addresses."""
-    # An inventory without a cluster is refused, so only `pulumi destroy` removes the last cluster.
-    # In any other case, that command would destroy more than this cluster.
+    # Advise `pulumi destroy` only for the stack's last cluster, which no update can remove because
+    # an inventory without a cluster is refused. In any other case, that command would destroy more
+    # than this cluster.
     is_last = whole_stack and len({each.cluster for each in previous.instances.values()}) == 1
     command = Text("{pulumi:destroy} before this edit") if is_last else Text("{pulumi:up}")
     for name, instances in _missing_clusters(previous, clusters).items():

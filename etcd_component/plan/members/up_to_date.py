@@ -1,4 +1,4 @@
-"""Whether the facts of a node show that an update has no reason to restart its member."""
+"""The test of whether a member, as observed on its node, needs no restart in this update."""
 
 import hashlib
 

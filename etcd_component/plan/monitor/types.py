@@ -28,7 +28,10 @@ class DeclaredMonitor:
     files: Mapping[str, str] = field(repr=False)
     """The units, targets and rules that the monitor runs with, by file name."""
     first_address: str
-    """The address by which the claim identifies the machine, even after a move. Empty if new."""
+    """The address at which the monitor was first installed; empty if it is new.
+
+    That address identifies the machine even after a move.
+    """
     ca_validity: Validity
     certificate_validity: Validity
 
@@ -49,7 +52,8 @@ class RemovedMonitor:
 class MonitorPlan:
     """What the update does to monitors.
 
-    It is a plan of its own, because the monitor may watch the clusters of several reviews.
+    It is separate from the plans of clusters, because one monitor may watch clusters that the
+    program declares and plans separately.
     """
 
     declared: DeclaredMonitor | None

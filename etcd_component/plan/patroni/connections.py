@@ -22,9 +22,10 @@ from etcd_component.shared.values.parsing import value_in
 def risks(
     plan: ClusterPlan, commands: ClientCommands, *, is_delivered: bool = False
 ) -> Iterator[Risk]:
-    """Yield the risks that apply to every scope.
+    """Yield the ways in which this edit may cut off Patroni, whatever its scope.
 
-    If the scope's files are delivered, `early_edits` judges the changes of CAs instead.
+    `is_delivered` means that the update writes the scope's files on its servers. The changes of CAs
+    are then left out, because `early_edits` checks them on those servers.
     """
     needs, settings = {each.need for each in plan.client_needs}, plan.cluster.settings
     yield from _endpoint_risks(plan, commands, is_delivered=is_delivered)

@@ -31,11 +31,15 @@ from etcd_component.text.words import join_words, some_of
 _NEXT_LINE = ".\n  "
 _MOST_NAMES = 8
 _NO_DELETION = frozenset({Operation.DESTROY, Operation.SHRINK, Operation.ADOPTION})
-"""During these operations, an undeclared cluster may be half deleted, or is only handed back."""
+"""The operations during which an undeclared cluster does not count as a new deletion.
+
+The cluster may be half deleted already, or in an adoption is only returned to the tool that ran it
+before.
+"""
 
 
 def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
-    """Return whether Patroni's keys could lead to a refusal or a warning."""
+    """Return whether Patroni's keys in etcd must be read, for a refusal or a warning."""
     if plan.mode is Mode.CREATE:
         return False
     if _recovers_cluster(plan):

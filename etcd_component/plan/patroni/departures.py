@@ -1,4 +1,9 @@
-"""The steps of an update after which Patroni needs another member than before."""
+"""Departures: the steps of an update that take a voter's endpoint away from Patroni.
+
+These are a change of the endpoint, the loss of a member, a restart and a removal. Before such a
+step, the update may have to wait until Patroni has learned of another voter. The *founders* are the
+voters with which the cluster was created or adopted.
+"""
 
 from collections.abc import Collection, Iterator, Mapping
 

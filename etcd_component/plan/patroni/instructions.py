@@ -1,4 +1,8 @@
-"""Advice against a risk, adapted to what the cluster and its scopes currently allow."""
+"""Advice against the risk that Patroni demotes a primary.
+
+The advice depends on what is possible at the moment. For example, Patroni cannot be paused while
+etcd takes no writes.
+"""
 
 import json
 from collections.abc import Iterable, Iterator, Sequence
@@ -18,7 +22,7 @@ class Instructions:
     """The advice for one cluster. Each method returns lines without their last full stop."""
 
     def __init__(self, stack: StackPlan, plan: ClusterPlan) -> None:
-        """Take what the review has seen of the cluster."""
+        """Take Patroni's scopes as the checks before the update have read them."""
         self._plan = plan
         self._seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
 
@@ -102,7 +106,7 @@ class Instructions:
 
 
 def note_blocked_recovery(plan: ClusterPlan) -> Iterator[str]:
-    """Point out a recovery that only the refused edit holds up."""
+    """Yield a note if the update has a recovery that could run without the refused edit."""
     if recoveries := [
         each.operation.noun for each in plan.operations if each.operation in RECOVERIES
     ]:

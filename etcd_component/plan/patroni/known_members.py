@@ -48,7 +48,7 @@ def scopes_to_wait_for(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]
 def compute_wait(
     departure: Departure, scopes: Sequence[Scope], seen: Mapping[str, Endpoint]
 ) -> Wait | None:
-    """Return the wait before a departure, or None if all scopes know a voter that stays.
+    """Return how long to wait before voters go away, or None if all scopes know one that stays.
 
     `seen` has the answers of the nodes that could be reached.
     """
@@ -109,7 +109,7 @@ def longest_wait(
 
 
 def warn_of_waits(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Warn in a preview of each wait that an earlier one does not cover."""
+    """Warn in a preview of each wait for Patroni, unless an earlier wait is at least as long."""
     for plan in stack.clusters:
         name = plan.cluster.name
         if (seen := stack.observed.endpoints.get(name)) is None:

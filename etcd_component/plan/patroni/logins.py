@@ -1,9 +1,12 @@
-"""The scopes whose logins an update cuts off.
+"""The Patroni scopes whose etcd logins an update cuts off.
 
-The keys do not show which user Patroni logs in as. So every etcd user that can write a scope
-counts, declared or not. A user that the update creates does not count, because Patroni cannot have
-it yet. A login that a credential rotation holds is not lost, because it ends only when no server
-uses it.
+Patroni's keys in etcd do not show which user it logs in as. So every etcd user that can write a
+scope counts, declared or not. A user that the update creates does not count, because Patroni cannot
+have it yet.
+
+The update writes (delivers) the files of a client that has `hosts`. When such a client's login
+changes, a credential rotation *holds* the former login until no server uses it. A held login is
+therefore not lost.
 """
 
 import itertools
@@ -76,8 +79,8 @@ def finishes_edit(plan: ClusterPlan) -> bool:
 def _has_early_records(plan: ClusterPlan) -> bool:
     """Return whether the state has this edit's passwords and revocations already.
 
-    Release 0.5 records them before the update reaches a node, so they show a half-done edit of that
-    release.
+    Release 0.5 records both before the update reaches a node. So finding them means that an update
+    with that release has begun this edit.
     """
     previous, revocations = plan.previous, plan.pki.revocations
     generated = (u for u in plan.cluster.all_users if u.has_password and u.password is None)
@@ -295,7 +298,7 @@ class Logins:
         )
 
     def _is_abandoned(self, user: str, scope: Scope) -> bool:
-        """Return whether this edit removes a client, and no successor can run the scope."""
+        """Return whether this edit removes a client, and no replacing client can run the scope."""
         plan = self._plan
         heirs = (each.name for each in coverage.successors(plan, user))
         return ("user", user) in plan.access.dropped and not any(
@@ -545,7 +548,8 @@ def _rights(users: Mapping[str, Collection[str]], roles: _Rights) -> _Rights:
         # Patroni uses etcd's gateway, which takes no login by certificate.
         if name not in {ROOT, backup.USER, defrag.USER}
         and not name.endswith(CERT_SUFFIX)
-        # Skip interim users, because each has the rights of the user that it stands in for.
+        # Skip interim users, with which a client logs in while its password changes. Each has the
+        # rights of the user that it stands in for.
         and name == lasting_user(name)
     }
 

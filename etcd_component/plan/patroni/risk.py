@@ -13,9 +13,9 @@ RESUME: Final = (
 )
 """The advice on when to end a pause.
 
-If only a replica has come back, it would be promoted beside the primary. `patronictl list` also
-shows keys that have not expired yet, so `resume` may come too early. It then fails, but exits with
-0.
+It asks for every member, because a replica that alone has come back would be promoted beside the
+primary. It asks to repeat `resume`, because `patronictl list` also shows keys that have not expired
+yet. A `resume` that comes too early fails, but exits with 0.
 """
 
 
@@ -39,9 +39,12 @@ class Certain:
     has_begun: bool = False
     """The cause is older than this update, which therefore is not refused."""
     safe_way_pauses: bool = False
-    """The safe way includes a pause, so a pause during the update is not offered besides."""
+    """`safe_way` includes a pause, so the advice does not offer a pause as an alternative."""
     locked_out: tuple[str, ...] = ()
-    """The servers of a client with `hosts` that lose their login. A pause lifts no such refusal."""
+    """The servers of a client with `hosts` that lose their login.
+
+    If there are any, pausing Patroni does not lift the refusal.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,11 +55,11 @@ class Possible:
     """The clause that follows "Patroni demotes its primary if"."""
     check: str
     needs_writes: bool = False
-    """Its steps pause Patroni or change its times, which etcd has to store."""
+    """The advised steps pause Patroni or change its timeouts, so etcd must take writes."""
     renews_files: bool = False
-    """Its steps replace certificates, which a vip-manager needs too."""
+    """The advised steps replace certificates, so a vip-manager needs new files too."""
     is_local: bool = False
-    """Its check needs no shell on a database server."""
+    """`check` needs no shell on a database server."""
     afterwards: str | None = None
     """The steps that remain once the update has seen Patroni renew its key; empty if none do.
 

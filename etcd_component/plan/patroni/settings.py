@@ -1,4 +1,4 @@
-"""The releases, times and limits of etcd that a scope cannot work with."""
+"""The etcd versions, timeouts and limits that may make Patroni demote a primary."""
 
 from collections.abc import Iterator, Mapping
 from typing import Final
@@ -47,7 +47,7 @@ def risks(plan: ClusterPlan, scope: Scope) -> Iterator[Risk]:
 
 
 def election_risks(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
-    """Yield the risk of an election timeout that the update raises beyond the scope's times."""
+    """Yield a risk if a raised election timeout lets an election outlast Patroni's timeouts."""
     settings = plan.cluster.settings
     times = compatibility.Times(scope.ttl, scope.loop_wait, scope.retry_timeout)
     seconds = compatibility.election_seconds(settings.election_timeout)

@@ -38,7 +38,7 @@ class Wait:
     """The time until Patroni is sure to know a member that stays."""
 
     seconds: int
-    """The length of the wait; 0 if the update goes ahead although Patroni may know none."""
+    """The length of the wait; 0 if the update goes ahead although Patroni may know no voter."""
     subject: str
     """The step that waits, such as "the removal of etcd-1"."""
     text: Coded

@@ -1,4 +1,8 @@
-"""The warning for an update that stops a voter while Patroni can switch to a learner."""
+"""The warning for an update that stops a voter while Patroni can switch to a learner.
+
+A learner serves no client. It is *hidden* if it advertises a client URL that Patroni skips, and
+otherwise *visible*.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -20,9 +24,10 @@ from etcd_component.text.words import join_words
 
 
 def needs_member_list(stack: StackPlan, plan: ClusterPlan) -> bool:
-    """Return whether to look for learners, which is done together with Patroni's keys.
+    """Return whether to read etcd's member list, to look for learners.
 
-    A preview spends that time only if the stack has a Patroni or a learner.
+    The list is read together with Patroni's keys. A preview spends that time only if the stack has
+    a Patroni or a learner.
     """
     has_learner = any(each.instance.learner for each in plan.present) or any(
         plan.previous.instance(name).is_learner for name in plan.previous.members
@@ -107,7 +112,11 @@ def _find_voters_stopping_beside(
 
 
 def _find_declared(plan: ClusterPlan, learner: ObservedMember) -> MemberPlan | None:
-    """Return a learner's instance. An adopted learner may have another name, and one may move."""
+    """Return the plan of the instance that a learner belongs to, or None if it is undeclared.
+
+    Match by peer URL or by name, because an adopted learner may have another name, and a moving
+    learner another URL.
+    """
     assert learner.listed
     for member in plan.members_to(*{*MemberAction} - {MemberAction.IGNORE_LOST}):
         if learner.listed.is_at([member.instance.peer_url]) or learner.name == member.name:

@@ -8,10 +8,10 @@ from etcd_component.state.records.pki import PkiRecord
 
 
 def find_expired(pki: PkiRecord, settings: Settings, now: float) -> ExpiredCa | None:
-    """Decide what happens to the CA in use if it has expired or is not valid yet."""
+    """Return what happens to the CAs in use if all are expired or not yet valid; else None."""
     if not (pki.signers and all(certificates.is_out_of_date(pem, now) for pem in pki.signers)):
         return None
-    # The provider renews a generated CA by itself.
+    # Only an external CA can stay expired, because Pulumi's TLS provider renews a generated CA.
     stays = settings.signer == EXTERNAL and certificates.has_expired(settings.ca_cert or "", now)
     is_postdated = any(certificates.is_postdated(pem, now) for pem in pki.signers)
     return ExpiredCa(is_postdated, is_replaced=not stays)

@@ -18,9 +18,10 @@ from etcd_component.text.words import join_words
 
 
 def signer_label(cluster: Cluster) -> str:
-    """Return the label of the CA that is to have issued every certificate in use.
+    """Return the label of the CA that will have issued every certificate after the update.
 
-    Empty while members keep their certificates, because another CA issues those of clients.
+    Return "" while adopted members keep their former certificates, because two CAs are then in use:
+    another CA issues the certificates of clients.
     """
     settings = cluster.settings
     return "" if settings.keeps_certificates else settings.label_of(settings.signer)
@@ -35,7 +36,7 @@ def trusted_labels(cluster: Cluster) -> tuple[str, ...]:
 def build_plan(pki: PkiRecord, cluster: Cluster) -> RotationPlan:
     """Decide which steps of a rotation are complete after the update.
 
-    No step becomes complete while an instance is left out.
+    No step becomes complete in an update that skips an instance whose machine is down.
     """
     signer, trusted = signer_label(cluster), trusted_labels(cluster)
     is_new_signer = bool(signer) and signer not in pki.signing
@@ -88,7 +89,10 @@ def refuse_dropping_first_ca(plan: ClusterPlan) -> Iterator[PlanProblem]:
 
 
 def _may_sign(plan: ClusterPlan) -> bool:
-    """Return whether all members have run with the signer beside another CA, and still do."""
+    """Return whether the declared signing CA is trusted by all members, so that it may sign.
+
+    A finished update must have installed it beside another CA, and it must still be on all members.
+    """
     signer = plan.cluster.settings.signer
     label = plan.cluster.settings.label_of(signer)
     return (

@@ -54,7 +54,7 @@ class _Planner:
     def plan_certificate(
         self, name: str, subject: str, holder: Instance | Client | None = None
     ) -> CertificatePlan:
-        """Compare the certificate of this logical name with the one in the state."""
+        """Return whether and why the certificate `name` is issued again, and with which key."""
         settings, before = self.cluster.settings, self.pki.certificate(name)
         client = holder if isinstance(holder, Client) else None
         is_login = client is not None and client.login == "certificate"
@@ -89,10 +89,10 @@ class _Planner:
     def _key_name(self, name: str, client: Client | None) -> str:
         """Return the name of the private key, which changes whenever a new key is needed.
 
-        A client's key changes with its login, because a key that was harmless without its password
-        must not become a login. It also changes when the client's certificates are revoked for
-        good. If an interrupted removal is undone, the state still has the revoked certificate and
-        its key.
+        A client's key changes with its kind of login, because a key that was harmless without its
+        password must not become a login. The key also changes when the client's certificates are
+        revoked for good. Otherwise a client whose interrupted removal is undone would keep the
+        revoked certificate and key that the state still has.
         """
         generation = self.cluster.settings.cert_generation
         if client is None:

@@ -52,7 +52,10 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> RevocationPlan:
 
 
 def label(client: str, serials: Sequence[str]) -> str:
-    """Name the entry for a client's ended certificates. It changes whenever more of them end."""
+    """Return the name of the revocation entry for a client's permanently revoked certificates.
+
+    The name changes whenever more of them are revoked.
+    """
     return f"{client}:ended-{len(serials)}"
 
 
@@ -87,8 +90,9 @@ def _ended_serials(previous: ClusterRecord, cluster: Cluster, client: str) -> li
     if login is None or (issued.login, login) == ("certificate", "password"):
         serials |= issued.serials
     elif (issued.login, login) == ("password", "certificate"):
-        # The current certificate is no login, and the client needs it until the update ends. An
-        # earlier one may be a login, because release 0.4 revoked none when the login changed.
+        # Keep the current certificate valid: it cannot log in without a password, and the client
+        # needs it until the update ends. Revoke the earlier ones, which may log in by themselves,
+        # because release 0.4 revoked none when the login changed.
         serials |= issued.serials - {issued.current}
     return sorted(serials)
 

@@ -119,7 +119,8 @@ def _needed_cas(plan: ClusterPlan, signer: Authority) -> tuple[Authority, ...]:
 def _present_signer(previous: ClusterRecord) -> Authority:
     """Return the CA that last signed all certificates.
 
-    No record names that CA while members keep the certificates from before their adoption.
+    The state names no such CA while members keep the certificates from before their adoption. Then
+    return the external CA if there is one, and otherwise CA 1.
     """
     unrecorded: Authority = EXTERNAL if previous.pki.external_ca else 1
     return max(map(cas_in_use.parse_label, previous.pki.signing), key=_number, default=unrecorded)

@@ -1,6 +1,7 @@
-"""The voters at which a client's TLS handshake may fail after the update, but not before.
+"""The voters at which a client's TLS handshake works now, but may fail after the update.
 
-The comparison is with what each member has installed, so it holds for a half-done update too.
+Each member is compared with the files that it has installed, so the result is right after a
+half-done update too.
 """
 
 from collections.abc import Sequence
@@ -55,7 +56,8 @@ def _may_narrow_options(plan: ClusterPlan, voters: Sequence[MemberPlan]) -> bool
 def _patroni_revocations(plan: ClusterPlan) -> set[str]:
     """Return the revocation entries that may concern Patroni.
 
-    No other entry justifies resetting Patroni's connections.
+    The update tests a revocation by resetting Patroni's connections, which is not worth doing for
+    other entries.
     """
     kinds = plan.previous.declared.get("clients", {})
     has_own_client = PATRONI in kinds.values()
@@ -65,7 +67,7 @@ def _patroni_revocations(plan: ClusterPlan) -> set[str]:
 
 
 def _gets_stricter_files(plan: ClusterPlan, member: MemberPlan) -> bool:
-    """Return whether the new files of a member may fail a client that succeeds now.
+    """Return whether a member's new files may break a TLS connection that works now.
 
     They may if its revocation list grows, or if its certificate gets another CA or loses a name.
     """

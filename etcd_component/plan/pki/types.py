@@ -10,7 +10,7 @@ from etcd_component.state.records.former_files import FormerFiles
 
 @dataclass(frozen=True, slots=True)
 class Validity:
-    """How long a certificate is valid. The provider reissues it whenever this value changes."""
+    """How long a certificate is valid. Pulumi's TLS provider reissues it when this changes."""
 
     hours: int
     hours_to_reissue: int
@@ -39,9 +39,17 @@ class TrustPlan:
     bundle: str | None
     """The PEM of all CAs, which the members get. None while one of `pems` is empty."""
     generated: tuple[GeneratedCa, ...]
-    """The CAs that the update registers, including an expired one that it only unprotects."""
+    """The generated CAs that the update registers with Pulumi.
+
+    They include an expired CA that is no longer trusted, but must lose Pulumi's `protect` before it
+    can be deleted.
+    """
     for_logins: frozenset[Authority]
-    """The CAs that give a common name only to certificates that are logins."""
+    """The CAs that are made for logins by certificate.
+
+    etcd takes a common name for a user name, so these CAs put one only into the certificates that
+    are meant to log in.
+    """
     renewed: tuple[Authority, ...]
     added: tuple[Authority, ...]
     removed: tuple[Authority, ...]
@@ -75,7 +83,10 @@ class ExpiredCa:
 
 @dataclass(frozen=True, slots=True)
 class RotationPlan:
-    """The steps of a CA rotation that the update records as complete. CAs appear as labels."""
+    """The steps of a CA rotation that the update records as complete.
+
+    CAs appear under their labels, which are their names in the state.
+    """
 
     takes_step: bool
     """A running cluster trusts other CAs afterwards, or has another signer."""
@@ -86,7 +97,8 @@ class RotationPlan:
     trusted: tuple[str, ...]
     """The CAs that every member trusts afterwards.
 
-    Empty if there is only one, or if an absent member may not trust them.
+    Empty if there is only one, or if a member may not trust them because the update skips its
+    machine.
     """
 
 
@@ -173,7 +185,11 @@ class Certificates:
 
 @dataclass(frozen=True, slots=True)
 class RevocationPlan:
-    """The client certificates that the members refuse after the update."""
+    """The client certificates that the members refuse after the update.
+
+    A certificate has *ended* if it is revoked for good, because its client was removed or changed
+    its kind of login.
+    """
 
     ended: Mapping[str, list[str]]
     """The serial numbers that a client's removal or change of login revokes for good, by client."""

@@ -10,11 +10,11 @@ HOURS_PER_DAY: Final = 24
 
 
 def build_plan(before: CertificateRecord, days: int, now: float) -> Validity:
-    """Return a validity of `days`, in hours. Each forced reissue adds or removes one extra hour.
+    """Return a validity of `days`, in hours, with an extra hour toggled to force a reissue.
 
-    The provider renews an expired certificate, but not one that was issued by a clock that was
-    ahead. Nodes and clients reject such a certificate until its start time. A changed validity
-    makes the provider issue it again.
+    Pulumi's TLS provider renews an expired certificate, but not one that was issued while the clock
+    was ahead. Nodes and clients reject such a certificate until its start time. Any change of the
+    validity makes the provider issue it again, so the extra hour is added or removed.
     """
     hours = days * HOURS_PER_DAY
     if before.hours // HOURS_PER_DAY != days:

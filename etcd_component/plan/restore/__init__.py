@@ -1,4 +1,4 @@
-"""The plan for a restore, and for the fencing of the machines that miss it.
+"""The plan for a restore, and for keeping machines that miss it from serving former data.
 
-`agent/restore/__init__.py` lists the steps of a restore, and the way back from each.
+`agent/restore/__init__.py` lists the steps of a restore, and how to undo each.
 """

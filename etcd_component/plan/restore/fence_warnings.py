@@ -1,4 +1,8 @@
-"""Warnings of edits that weaken the fence against machines that missed a restore."""
+"""Warnings of edits that weaken the fence against machines that missed a restore.
+
+A machine that was lost during a restore may come back with the former data. The *fence* is a
+service on each node that stops such a member once it finds the restored cluster.
+"""
 
 from collections.abc import Iterator, Sequence
 from urllib.parse import urlsplit
@@ -20,7 +24,7 @@ _ADVICE = (
 
 
 def warn_if_weakened(plan: ClusterPlan) -> Iterator[PlanProblem]:
-    """Warn if the cluster has left machines behind, and this update affects their fence."""
+    """Warn if machines have missed a restore, and this update may keep them from being fenced."""
     machines = plan.fencing.left_behind
     if machines and (effects := [*_effects(plan, machines)]):
         text = Coded(

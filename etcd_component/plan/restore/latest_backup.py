@@ -9,7 +9,7 @@ from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.values.times import format_utc, how_old, is_ahead
 
 _YOUNG = 86400
-"""Seconds for which a new cluster may be a replacement that still waits for its data."""
+"""The age in seconds below which a cluster may be a replacement that awaits its restore."""
 _RESTORED = 1_000_000_000
 """A revision that every restored cluster exceeds."""
 _LISTED = 3

@@ -1,4 +1,7 @@
-"""The decision whether an update restores the cluster, and where that begins."""
+"""The decision whether an update restores the cluster, and on which instance.
+
+That instance is the *seed*: it restores the data, and the others then join it.
+"""
 
 import hashlib
 
@@ -14,7 +17,8 @@ from etcd_component.state.records.instance import RestoreProgress
 def build_plan(previous: ClusterRecord, cluster: Cluster) -> RestorePlan | None:
     """Plan the restore that `etcd_restore` asks for, unless it was done."""
     wanted, members = cluster.settings.restore, previous.members
-    # Without a state, a restore that is done would replace all data a second time.
+    # Plan no restore if the state is unavailable. A restore that is done would look pending, and
+    # would replace all data a second time.
     if not (wanted and previous.available and wanted.number > previous.restored):
         return None
     recorded = (previous.instance(each.name) for each in cluster.instances)
@@ -37,14 +41,14 @@ def last_number(
 ) -> int:
     """Return the number of the last restore that was wanted, begun or done, or 0 without one.
 
-    All commands have this number as an option. A restore therefore runs them again, but deleting
-    `etcd_restore` afterwards does not. An abandoned restore counts as done once all members run
-    with their former data.
+    The number is an option of the commands that the steps run on the nodes. A new restore therefore
+    makes Pulumi run them again, but deleting `etcd_restore` afterwards does not. An abandoned
+    restore counts as done once all members run with their former data.
     """
     wanted = cluster.settings.restore
     begun = (previous.instance(each.name).restore.begun for each in cluster.instances)
-    # A destroy deletes the steps of a restore long before it deletes the claims. The claims record
-    # the restore's number too, so read it from them.
+    # A destroy deletes the steps of a restore long before each node's step `claim`. That step
+    # records the restore's number too, so read the number from there.
     claimed = previous.restoring if destroy else 0
     return max(wanted.number if wanted else 0, *begun, claimed, previous.restored)
 

@@ -1,4 +1,7 @@
-"""Refusals of restores that could replace the wrong data, or leave two clusters serving."""
+"""Refusals of restores that could replace the wrong data, or leave two clusters serving.
+
+The *seed* is the one instance that restores the data. The others then join it.
+"""
 
 from collections.abc import Iterator
 
@@ -16,7 +19,7 @@ from etcd_component.text.words import join_words
 
 
 def refuse_unsafe(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Refuse a restore that could replace the wrong data, or only that of some members."""
+    """Refuse a restore that could use the wrong data, or leave some members with the old data."""
     for plan in stack.clusters if stack.run.can_check_restores else ():
         if plan.restore:
             yield from _check_pending(plan, plan.restore)
@@ -63,7 +66,8 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[PlanProb
                 ),
                 anew,
             )
-    # The first seed may have switched to the restored data, and would go on serving it.
+    # Refuse to change the seed of a begun restore. The first seed may have switched to the restored
+    # data, and would go on serving it beside the new seed.
     if (seed := restore.begun_at) and wanted.survivor not in {"", seed}:
         yield PlanProblem(
             plan.place,

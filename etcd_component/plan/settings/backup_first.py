@@ -10,7 +10,11 @@ from etcd_component.state.records.cluster import ClusterRecord
 def build_plan(
     previous: ClusterRecord, cluster: Cluster, bootstrap: BootstrapPlan
 ) -> BackupFirstPlan:
-    """Compare the version and the CAs with those for which each voter last took a backup."""
+    """Plan whether the voters take a backup before the update changes anything.
+
+    A backup is due if the version or the CAs differ from those that a voter's backup step last
+    recorded.
+    """
     reached = (voter for voter in cluster.voters if not voter.is_absent)
     changes = {previous.instance(voter.name).backed_up_before for voter in reached}
     is_due = bool(cluster.settings.backup and changes - {None, "", risky_settings(cluster)})

@@ -13,7 +13,8 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
     """Compare the declared settings with what the last update has applied to each node."""
     settings, installed = cluster.settings, previous.installed
     applied = [previous.instance(each.name) for each in cluster.present]
-    # `protect=True` on the component is the safeguard too, and the inventory does not show it.
+    # `protect=True` on the component acts like `etcd_safeguard`. The inventory does not show that
+    # option, so take it from the state.
     stays_protected = settings.safeguard or previous.has_protect_option
     removals = [each.claim.uninstall_removes for each in installed if each.claim]
     snapshots = {each.final_snapshot for each in installed if each.has_guard and each.removes_data}

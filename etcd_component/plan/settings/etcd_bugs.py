@@ -21,7 +21,7 @@ _NAMED = 5
 
 
 def refuse_patroni_lockout(plan: ClusterPlan) -> Iterator[PlanProblem]:
-    """Refuse an update that would take the member list away from Patroni.
+    """Refuse an update after which Patroni could no longer read etcd's member list.
 
     A cluster that has the fault already only gets a warning, so that it can still be repaired, and
     a half-done change of its version can be finished or reverted.

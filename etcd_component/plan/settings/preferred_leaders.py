@@ -1,7 +1,7 @@
-"""The voters that the nodes prefer in leader transfers, and the nodes that must learn that.
+"""The voters that the nodes prefer in leader transfers, and the nodes whose list is outdated.
 
-The leader's zone is often changed because a zone is down. An outdated preference harms no data, so
-a machine that is down keeps its preference until an update reaches it.
+Users often change `etcd_leader_zone` because a zone is down. An outdated preference harms no data,
+so the update skips a machine that is down, which keeps its preference until a later update.
 """
 
 from collections.abc import Iterator

@@ -1,4 +1,7 @@
-"""The services that an update installs, changes or removes on a node."""
+"""The services that an update installs, changes or removes on a node.
+
+A service is an optional part of a node, such as the backup timer or the exporter.
+"""
 
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan.settings.types import Switch

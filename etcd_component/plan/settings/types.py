@@ -14,7 +14,7 @@ class Switch(Enum):
 
     @classmethod
     def between(cls, before: object, after: object) -> "Switch | None":
-        """Compare the settings of a feature, which are empty while it is off."""
+        """Return how a feature changes, or None. Its settings are empty while it is off."""
         if before and after:
             return None if before == after else cls.RECONFIGURE
         if before:
@@ -52,7 +52,10 @@ class SettingsPlan:
     services: Mapping[str, Mapping[str, Switch]]
     """The changes of services that the preview announces, for each instance that is not lost."""
     with_other_source: frozenset[str]
-    """The members that keep their version, and check their binary against another source."""
+    """The members that keep their version, but get another install method or archive URL.
+
+    They check their installed binary against that source.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,4 +106,7 @@ class BackupFirstPlan:
     They do so after the first voter has stored the backup in all targets.
     """
     deferred: frozenset[str]
-    """The instances for which a new backup step is only recorded, and runs at a later change."""
+    """The instances whose backup step, if it is new, is created without taking a backup.
+
+    The step first runs at a later change.
+    """

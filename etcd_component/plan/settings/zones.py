@@ -19,9 +19,9 @@ _ENOUGH_ZONES = 3
 
 
 def warn_of_weak_layout(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Warn of the weaknesses of the layout that the update leaves.
+    """Warn of weaknesses in how the voters are spread over zones after the update.
 
-    None of them is a refusal: the repair after the loss of a zone passes through such layouts.
+    Never refuse, because the repair after the loss of a zone passes through such layouts.
     """
     for plan in stack.clusters:
         if not (zones := Zones.from_cluster(plan.cluster)):
