@@ -30,7 +30,10 @@ def up_to_date_members(plan: ClusterPlan, report: Report) -> list[str]:
 
 
 def remaining_plan(plan: ClusterPlan, report: Report) -> ClusterPlan:
-    """Return the plan without the restarts that are already done, which no gate can refuse."""
+    """Return the plan without the restarts that are already done.
+
+    The preview must not predict that a health check refuses those restarts.
+    """
     over = {
         name: replace(plan.members[name], restarts=False)
         for name in up_to_date_members(plan, report)

@@ -1,4 +1,7 @@
-"""The warnings of a preview about drift, and about an update that the nodes would refuse."""
+"""A preview's warnings about drift, and about an update that the nodes would refuse.
+
+Drift is a difference between a node and what the last update installed.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -27,7 +30,8 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[Message]:
     reached = any(row.observed.reached for row in report.rows)
     findings = [finding for finding in report.findings if _is_drift(finding, reached=reached)]
     if plan.restore:
-        # The restore is the fix. Other advice would compete with it, or start a lost machine.
+        # The restore is the fix, so drop the findings' own advice. That advice would compete with
+        # the restore, or tell the user to start a lost machine.
         findings = [
             replace(each, remedy=NO_REMEDY, alternative=NO_REMEDY)
             for each in findings

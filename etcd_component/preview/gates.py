@@ -1,7 +1,8 @@
 """Whether the nodes would refuse an update, from the observed health of their cluster.
 
-The prediction applies the planned steps to the observed members, in their order. It uses the same
-rules that the nodes apply during the update.
+The prediction applies the planned steps to the observed members, in the update's order. It uses the
+same rules that the nodes apply during the update, such as the *gate*, the health check before a
+member restarts or leaves.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -50,7 +51,8 @@ def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:
         if isinstance(verdict, RefuseVerdict):
             yield f"{lost.name} could not be removed: {verdict.reason}"
             return
-    # A node checks a new version before the rejoins, but waits for members that are starting.
+    # Count the members that start early as healthy, but not yet those that rejoin. A node checks a
+    # new version before the rejoins, and waits for members that are starting.
     rows = _with_healthy(rows, _started_early(rows, plan))
     if reason := _check_version(report, rows, plan):
         yield reason
@@ -117,7 +119,8 @@ def _without_cured_alarms(report: Report, rejoins: Collection[str]) -> Report:
 def _check_hand_back(report: Report, plan: ClusterPlan) -> str:
     """Return why a hand-back that is under way blocks the update; empty if none does.
 
-    A hand-back is the only operation that leaves no trace in the state.
+    A hand-back returns an adopted cluster to the tool that ran it before. It is the only operation
+    that leaves no trace in the state, so it must be found in the nodes' report.
     """
     seen, only = report.situation, {Operation.HAND_BACK}
     situation = Situation(seen.under_way & only, irreversible=seen.irreversible & only)
@@ -241,7 +244,8 @@ def _is_active(row: Row) -> bool:
 def _view(own: Row, rows: Sequence[Row], alarms: tuple[Alarm, ...], new_quota: int) -> gate.View:
     """Return the cluster from the point of view of one member."""
     others = _members([row for row in rows if row is not own])
-    # A node asks its own member, unless that accepts no login.
+    # A node reads the cluster's state from its own member, or from another voter if its own is a
+    # learner or does not answer.
     answering = (each for each in (own.observed, *others) if each.is_voter and not each.error)
     return gate.View(
         own.name,
@@ -259,7 +263,7 @@ def _members(rows: Sequence[Row]) -> tuple[ObservedMember, ...]:
 
 
 def _check_joins(report: Report, rows: Sequence[Row], joins: Sequence[str]) -> Iterator[str]:
-    """Yield why etcd itself would refuse these joins; the agent has no decision for them."""
+    """Yield why etcd itself would refuse these joins. The nodes have no such check of their own."""
     voters = [row for row in rows if row.observed.is_voter]
     if joins and any(alarm.kind == CORRUPT for alarm in report.raised):
         yield f"the alarm CORRUPT is raised, so {join_words(joins)} could not join"

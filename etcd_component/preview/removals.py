@@ -27,8 +27,10 @@ def describe_leaving(
 ) -> Iterator[str]:
     """Yield sentences on each cluster's removed members, and whether their data is deleted.
 
-    Without `plans`, they describe `pulumi destroy`. The state does not show a hand-back, so
-    `handed_back` has the answer for the instances whose nodes were asked.
+    Without `plans`, the sentences describe `pulumi destroy`.
+
+    `handed_back` says, for each instance whose node was asked, whether its adopted member was
+    returned to the tool that ran it before. The state does not show that.
     """
     clusters = [plan.cluster for plan in plans]
     for name, instances in group_by_cluster(find_undeclared(previous, clusters)).items():

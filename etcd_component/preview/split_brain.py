@@ -1,4 +1,7 @@
-"""What an update does to a cluster with a split brain."""
+"""What an update does to a cluster with a split brain.
+
+A *side* is one of the groups of members into which the cluster has split.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -32,7 +35,8 @@ def refusal(found: Sequence[Side], plan: ClusterPlan, *, raises_quota: bool) -> 
         if side.running or not {*side.names} <= _members_losing_data(plan)
     ]
     lost = [name for name in names_of(plan.lost) if sides.side_of(name, found)]
-    # The restart gate lets a higher quota pass, but no update starts a stopped side.
+    # Restarts for a higher quota pass the nodes' health check despite the split. That exception
+    # needs all sides to run, because no update starts a stopped side.
     restarts = plan.restarting and not (raises_quota and all(side.running for side in remaining))
     changes = restarts or plan.joining or plan.rejoining or plan.leaving or lost
     if not changes or len(remaining) <= 1:

@@ -31,7 +31,11 @@ def _describe_zone(zone: str | None) -> str:
 def announce_leader_transfer(
     cluster: Cluster, leader: str, *, only_with_changes: bool = False
 ) -> str:
-    """Return a sentence if the update will take the leadership from `leader`; else empty."""
+    """Return a sentence if the update will take the leadership from `leader`; else "".
+
+    With `only_with_changes`, the sentence says that an update without changes leaves the leader as
+    it is.
+    """
     preferred = Zones.from_cluster(cluster).preferred_leaders(each.name for each in cluster.voters)
     if not leader or not preferred or leader in preferred:
         return ""

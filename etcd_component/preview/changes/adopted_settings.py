@@ -1,4 +1,7 @@
-"""Sentences on what an adoption leaves: authentication, certificates, Pigsty's paths."""
+"""Sentences on changes to what an adopted cluster has kept from before its adoption.
+
+These are disabled authentication, its former certificates, and Pigsty's files.
+"""
 
 from collections.abc import Iterator
 
@@ -10,7 +13,7 @@ from etcd_component.text.words import join_words
 
 
 def changes(plan: ClusterPlan) -> Iterator[str]:
-    """Yield a sentence for each such change to an existing cluster."""
+    """Yield a sentence for each change to authentication, kept certificates or Pigsty's files."""
     settings = plan.cluster.settings
     if plan.access.turns_on_auth:
         users = join_words([ROOT, *(user.name for user in plan.cluster.all_users)])

@@ -16,7 +16,7 @@ from etcd_component.text.words import join_words, sentence
 
 
 def changes(plan: ClusterPlan) -> Iterator[str]:
-    """Yield the sentences about an existing cluster."""
+    """Yield the sentences on an existing cluster's CAs, certificates and token keys."""
     pki = plan.pki
     if pki.expired_ca and pki.expired_ca.is_replaced:
         yield f"{pki.expired_ca.fault}: the data is kept"

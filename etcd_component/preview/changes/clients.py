@@ -1,4 +1,9 @@
-"""Messages on what an update asks of clients."""
+"""Messages on what clients must do before and after an update.
+
+A *need* is a row of the table in `advice.clients`, such as a new CA or password. Its *steps* are
+what a person must do. The *delivery* is the part of the update that itself writes the files of the
+clients with `hosts`.
+"""
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
@@ -39,18 +44,20 @@ def notices(
 ) -> Iterator[Notice]:
     """Yield a notice for each need of the plan.
 
-    With `is_judged`, the checks have already covered Patroni, so its steps against a demotion are
-    left out. An update omits the steps to take before it, unless a primary may depend on them.
+    `is_judged` means that the checks have already reported how Patroni may lose a primary, so the
+    steps against a demotion are left out. Outside a preview, the steps to take before the update
+    are left out too, unless a primary may depend on them.
 
-    If several needs share a step after the update, only one notice names it. A need that interrupts
-    clients has precedence.
+    If several needs share a step after the update, only one notice names that step. A need that
+    interrupts clients has precedence.
     """
     found: dict[int, Notice] = {}
     said: set[object] = set()
     for place, each in sorted(enumerate(plan.client_needs), key=lambda e: not e[1].need.interrupts):
         need = each.need
         if is_preview and plan.restore and need is table.SOME_ENDPOINTS:
-            continue  # That can wait until the outage is over, so only the update says it.
+            # New endpoints can wait until the outage is over, so only the update mentions them.
+            continue
         if need is table.LOST_ACCESS and ends_only_passwords(plan):
             found[place] = Notice(need, f"Cluster {plan.cluster.name}: {table.AFTER_LEAK}.", "")
             continue
@@ -60,7 +67,8 @@ def notices(
         is_fallback = may_demote and not is_judged
         before = need.before if is_preview or is_fallback else ()
         if need is table.RESTORE and plan.restore and plan.restore.wanted.survivor:
-            before = ()  # Such a cluster has no quorum, so it cannot store a pause.
+            # A cluster that is restored from a survivor has no quorum, so Patroni cannot be paused.
+            before = ()
         before = tuple(_feasible_steps(_relevant_steps(before, each, kinds), plan, seen))
         # A step of the table names no client, so treat it as a repeat only if it is for the same
         # clients.
@@ -68,8 +76,8 @@ def notices(
         steps += ((step, ()) for step in _restart_steps(plan, each))
         after = [step for step, clients in steps if (step, clients) not in said]
         said.update(steps)
-        # The notice at the start of an update must equal the preview's, so that it is recognised as
-        # a repeat.
+        # Shorten the notice at the start of an update just as in the preview, so that it is
+        # recognised as a repeat.
         if update_follows and _can_wait(plan, each) and not (is_fallback and before):
             after = []
         if before or after:
@@ -81,9 +89,14 @@ def notices(
 
 
 def _can_wait(plan: ClusterPlan, asked: ClientNeed) -> bool:
-    """Return whether a preview may omit the later steps, because they carry no risk to weigh."""
+    """Return whether a preview may omit the steps that come after the update.
+
+    It may if they involve no risk that the user must weigh beforehand.
+    """
     if asked.need is table.RESTORE:
-        return True  # The restore's summary names the danger, and the resume must not scroll away.
+        # The restore's summary names the danger. The advice to resume Patroni comes at the end of
+        # the update, where it cannot scroll away.
+        return True
     is_harmless = not asked.need.interrupts and asked.need is not table.UNKNOWN_CERTIFICATES
     return is_harmless and not any(_restart_steps(plan, asked))
 
@@ -133,9 +146,10 @@ def _runs_fixed_patroni(plan: ClusterPlan, need: ClientNeed, seen: PatroniView |
 def announce_connection_resets(
     plan: ClusterPlan, seen: PatroniView | None, proven: Collection[str] = ()
 ) -> str:
-    """Announce that the update resets Patroni's connections to test a change of TLS.
+    """Return a notice that the update resets Patroni's connections to test a change of TLS.
 
-    Return an empty text if that test cannot disturb a database server.
+    Return an empty text if that test cannot disturb a database server. `proven` has the prefixes of
+    the scopes that are already known to have the right files.
     """
     change = plan.trust_change
     is_watched = change.voters[1:] and (change.at_install or change.at_restart)
@@ -155,7 +169,10 @@ def announce_connection_resets(
 def _feasible_steps(
     steps: Sequence[table.ClientStep], plan: ClusterPlan, seen: PatroniView | None
 ) -> Sequence[table.ClientStep]:
-    """Return the steps without a pause that is already in force, or that etcd cannot store."""
+    """Return the steps, without the pause of Patroni if that is in force or impossible.
+
+    If etcd cannot store a pause, add a warning in its place.
+    """
     others = [each for each in steps if not each.pauses]
     # A half-done restore may have stopped the members.
     is_restoring = plan.restore and plan.restore.begun_at and not (seen and seen.live)

@@ -1,4 +1,4 @@
-"""The sentences on the servers that get files, a reload or a restart."""
+"""Sentences on the clients' servers (their `hosts`) that get files, a reload or a restart."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
@@ -53,7 +53,7 @@ def changes(plan: ClusterPlan, *, names_cluster: bool = False) -> Iterator[str]:
 
 
 def login_corrections(stack: StackPlan) -> Iterator[str]:
-    """Name each Patroni that gets a login before the steps, with the reason."""
+    """Yield a sentence on each cluster's Patronis whose logins are corrected first, and why."""
     for plan in stack.clusters:
         if faults := [*map(stored_logins.fault, login_verdicts.trials_to_correct(stack, plan))]:
             yield (
@@ -90,14 +90,15 @@ def warn_of_unreached(plan: ClusterPlan, seen: Mapping[str, Reports]) -> Iterato
 
 
 def _describe_lifetime(plan: ClusterPlan, client: Client) -> str:
-    """Say how long a credential rotation waits for the servers of a client."""
+    """Return a clause on how long a client's former credentials stay valid."""
     accepted = plan.cluster.settings.accept_demotion
     if client.kind not in {table.PATRONI, table.VIP_MANAGER}:
         verb = "use" if client.delivery and client.delivery.unit else "have"
         return f"stay valid until all servers {verb} the new ones"
     if is_accepted(client.permission.key.removesuffix("leader"), accepted):
         return "end even if a server still needs them, because a demotion is accepted"
-    # The prefix may be that of a namespace, or of several Citus groups.
+    # The client's prefix may cover several scopes, as for a namespace or Citus groups, and the
+    # demotion may be accepted for only some of them.
     if accepted and client.kind == table.PATRONI:
         return f"end once all servers outside scope {join_words(accepted)} use the new ones"
     return "stay valid until all servers use the new ones"

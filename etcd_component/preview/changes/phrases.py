@@ -1,4 +1,4 @@
-"""Instances as the subjects of sentences."""
+"""Formatting of instance names for the sentences of a preview."""
 
 from collections.abc import Iterable
 

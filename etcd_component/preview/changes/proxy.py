@@ -12,7 +12,7 @@ _URL = {
 
 
 def changes(proxy: ProxyPlan) -> Iterator[str]:
-    """Yield the sentences about an existing cluster."""
+    """Yield a sentence for each change to the proxy of an existing cluster."""
     if proxy.url:
         yield _URL[proxy.url]
     if proxy.changes_exemptions:

@@ -1,7 +1,7 @@
 """The summary of a preview: a paragraph on the plan, with a line below it for each client.
 
-It reports changes of only two kinds of configured secret: passwords of etcd's users, and the login
-for the proxy.
+Of the secrets in the configuration, it reports changes only to the passwords of etcd's users and to
+the login for the proxy.
 """
 
 from collections.abc import Collection, Iterator, Sequence

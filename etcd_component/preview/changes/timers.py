@@ -1,4 +1,4 @@
-"""Sentences on what an update does to backups and to defragmentation by rule."""
+"""Sentences on what an update does to the timers for backups and defragmentation."""
 
 from collections.abc import Iterator
 
@@ -8,7 +8,7 @@ from etcd_component.text.words import join_words
 
 
 def announce_backup(plan: ClusterPlan) -> Iterator[str]:
-    """Say that a backup comes before everything else. With an expired CA, none can be taken."""
+    """Yield a clause if the update takes a backup first, which an expired CA prevents."""
     if plan.backup_first.is_due and not plan.pki.expired_ca:
         yield "a backup is taken first"
 
@@ -20,7 +20,7 @@ def describe_lost_backups(plan: ClusterPlan) -> Iterator[str]:
 
 
 def changes(plan: ClusterPlan) -> Iterator[str]:
-    """Yield the sentences about an existing cluster."""
+    """Yield the sentences on an existing cluster's backup and defragmentation settings."""
     yield from _backups(plan)
     yield from _defrag(plan)
 

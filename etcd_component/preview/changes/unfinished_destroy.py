@@ -1,4 +1,4 @@
-"""Sentences on an update that takes back an unfinished destroy."""
+"""Sentences on an update that brings a cluster back after a destroy has stopped halfway."""
 
 from collections.abc import Iterator
 
