@@ -1,4 +1,4 @@
-"""Messages and remedies as values, which are put into words last.
+"""Messages and remedies as structured values, which are worded for their reader when printed.
 
-The agent uses this package too, so it needs only the standard library of Python 3.9.
+The agent on the nodes uses this package too, so it may use only the standard library of Python 3.9.
 """

@@ -1,6 +1,7 @@
-"""What each edit of a cluster asks of its clients: the one table for previews, updates and pages.
+"""The table of what a cluster's clients must do before and after each kind of edit.
 
-`plan.access.client_needs` finds the rows that apply to an update, and `make docs` writes the pages.
+Previews, updates and the manual all use it. `plan.access.client_needs` finds the rows that apply to
+an update, and `make docs` writes the manual's pages.
 """
 
 from __future__ import annotations
@@ -89,14 +90,17 @@ class ClientStep(NamedTuple):
     That is needless if Patroni is paused already, and fails if etcd takes no writes.
     """
     is_by_hand: bool = False
-    """Whether the step is needed only for a client without `hosts`."""
+    """Whether the step is needed only for a client whose files the user installs by hand.
+
+    For a client with `hosts`, an update writes the files on those machines.
+    """
 
     def __str__(self) -> str:
         return Text("{who}: {what}.", who=_NAMES[self.who], what=self.what)
 
 
 class Need(NamedTuple):
-    """A row of the table."""
+    """A row of the table: one kind of edit, and the steps that it requires of clients."""
 
     edit: str
     """What happens, as a clause."""
@@ -442,12 +446,12 @@ MAY_DEMOTE = TAKE_ACCESS_AWAY | {
 }
 """The rows whose edit may make Patroni demote its primary.
 
-`plan.patroni` gives advice for them that is based on Patroni's keys. The rows' own steps for
-Patroni are the fallback.
+For these rows, `plan.patroni` gives advice that is based on Patroni's keys in etcd. The rows' own
+steps for Patroni are the fallback.
 """
 
 USE_PATRONICTL = frozenset({AUTHENTICATION, ALL_ENDPOINTS, RESTORE, PASSWORD})
-"""The steps of these rows need the path of Patroni's configuration."""
+"""The rows whose steps run patronictl, and so need the path of Patroni's configuration."""
 
 TABLE = (
     NEW_CLIENT,

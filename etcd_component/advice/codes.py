@@ -1,7 +1,7 @@
 """Messages with a code, by which callers and tests tell refusals apart.
 
-The code travels with the message, so a rule has the same code in a preview and on a node. A code is
-printed only if it names a row of the table of operations, as `[rule: NAME]`.
+The code is part of the message's value, so a rule has the same code in a preview and on a node. A
+code is printed only if it names a rule of `shared.operations.table_rows`, as `[rule: NAME]`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
-"""Commands for a database server that work wherever its Patroni keeps its files.
+"""Shell commands for a database server that work wherever its Patroni keeps its files.
 
-Debian and Autobase give Patroni one file, Pigsty a link, and others a directory. Files beside those
-may be unused, so a check starts from the path in Patroni's unit, and never from a fixed file name.
+Patroni's configuration is one file on Debian and with Autobase, a link with Pigsty, and a directory
+elsewhere. Other files nearby may be unused, so a check starts from the path in Patroni's unit, and
+never from a fixed file name.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import NamedTuple
 from etcd_component.advice.text import Text
 
 DIRECTORY = "/etc/patroni/etcd"
-"""The manual puts the files of Patroni's client here."""
+"""The directory in which the manual puts Patroni's files for etcd, such as its certificate."""
 
 FIND_CONFIGURATION = (
     "export PATRONICTL_CONFIG_FILE="
@@ -51,7 +52,10 @@ AFTER_LEADER = (
 )
 """When to restart vip-manager, which misses a leader key that is created while it starts."""
 ASK_STATUS = Text("{etcd-cluster:status} must find no problem on the servers of Patroni's client")
-"""For a client with `hosts`, the replacement for all commands that read or try its files."""
+"""The advice that replaces all commands which read or try a client's files.
+
+It is for a client with `hosts`, because the status inspects those machines itself.
+"""
 LOG = (
     "`journalctl -u patroni -n 50`, and any patroni.log in its `log.dir`, such as /pg/log/patroni"
     " or /var/log/patroni"
@@ -87,7 +91,7 @@ class PatroniCommands(NamedTuple):
 
     @property
     def trial(self) -> str:
-        """The command that prints its table only if Patroni's files work for its user."""
+        """The `patronictl list` that succeeds only if Patroni's files work for Patroni's user."""
         return f"timeout 30 runuser -u {shlex.quote(self.user)} -- {self._patronictl} list"
 
     @property

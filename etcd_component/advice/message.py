@@ -20,7 +20,7 @@ class Rank(IntEnum):
 
     NOTE = 1
     MINOR = 2
-    """A warning that asks for nothing after this update, so the closing lines omit it."""
+    """A warning that needs no action after this update, so the closing lines omit it."""
     WARNING = 3
     URGENT = 4
     """Clients fail, or PostgreSQL may lose its primary, unless the reader acts."""
@@ -38,8 +38,8 @@ class Message:
     subjects: tuple[str, ...] = ()
     """What the message is about, such as the names of members.
 
-    Messages with the same code and subjects count as repeats, so set this only if those identify
-    one cause.
+    Messages with the same code and subjects count as repeats. Set subjects only if, together with
+    the code, they identify one cause.
     """
     rank: Rank = Rank.WARNING
     separator: str = "; "

@@ -1,7 +1,9 @@
-"""The commands in what the agent, the guest and recorded launchers print.
+"""Marks the `pulumi` and `etcd-cluster` commands in the output of remote programs.
 
-Their output is plain text and may be of an earlier release, so this is the one place that finds
-commands by a pattern. Never apply it to a message of Pulumi or of the user's program.
+That output comes from the agent on a node, the program that runs on the machines of etcd's clients,
+or an SSH wrapper script stored in the state. It is plain text and may be of an earlier release, so
+this is the one place that finds commands by a pattern. Never apply these functions to a message of
+Pulumi or of the user's program.
 """
 
 from __future__ import annotations
@@ -18,9 +20,9 @@ _OTHER_STACK = "the stack that created it"
 
 
 def mark_commands(output: str) -> str:
-    """Return the same text, with each quoted command marked as a command.
+    """Return the same text, with each command in backticks marked as a command.
 
-    A marked command is later adapted to the reader, who may have to name a stack.
+    A marked command is later adapted to the reader, for example by adding the stack's name.
     """
     return join("\n", map(_mark_line, output.split("\n"))) if _COMMAND.search(output) else output
 

@@ -1,4 +1,8 @@
-"""A remedy and its steps: edits, commands, and what a person does by hand."""
+"""A remedy and its steps: edits, commands, and what a person does by hand.
+
+Steps are rendered in the *reader's terms*: as parameters of an inventory, or as arguments of a
+Pulumi program.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class EditKind(Enum):
-    """An edit whose value the message does not name."""
+    """The kind of an edit, for a message that names no new value."""
 
     SET = "set"
     """Set it to a value that the surrounding words describe, or that the reader chooses."""
@@ -68,7 +72,7 @@ class Action(Enum):
     MAKE_ROOM = "make-room"
     """Compact, defragment and disarm with etcdctl, where the agent cannot."""
     USE_FORMER_TOOL = "use-former-tool"
-    """Use the former tool to start a member that was handed back to it."""
+    """Start a member that was handed back, with the tool that ran it before its adoption."""
     SET_CLOCK = "set-clock"
     UNDO_EDIT = "undo-edit"
     """Put the declaration back to that of the last update."""
@@ -107,8 +111,8 @@ class Remedy(Text):
 
         Remedy("set {lost} and run {up}", lost=Edit("etcd_lost", True, "etcd-3"), up=UP)
 
-    A step counts even if the template does not name it, and a remedy may have no words at all.
-    So decide by `steps`, never by the string. With words added after it, it stays a remedy.
+    A step counts even if the template does not name it, and a remedy may have no words at all. Code
+    must therefore inspect `steps`, never the string. `remedy + "words"` is still a remedy.
     """
 
     is_partial = False
@@ -178,7 +182,10 @@ UP = Command("pulumi up")
 DEFRAG = Command("etcd-cluster defrag")
 DESTROY = Command("etcd-cluster destroy")
 UNDO = Manual(Action.UNDO_EDIT, "undo this edit")
-"""A generic step for the table of operations. The plan replaces it with one that names the edit."""
+"""A generic step for the rules in `shared.operations.table_rows`.
+
+The plan replaces it with a step that names the edit.
+"""
 
 NO_REMEDY = Remedy("")
 REPEAT_LATER = Remedy("{undo}, run {up}, and then repeat it", undo=UNDO, up=UP)

@@ -1,4 +1,8 @@
-"""The two vocabularies of messages: that of an inventory, and that of a program's arguments."""
+"""The two vocabularies of messages, one for each way to declare a cluster.
+
+A user declares a cluster either in an inventory (`etcd_lost: true`), or by the arguments of a
+component in a Pulumi program (`lost=True`).
+"""
 
 from __future__ import annotations
 
@@ -13,7 +17,7 @@ _WORDS = {
     "line": "node",
     "lines": "nodes",
 }
-"""What a program with arguments has in place of each part of an inventory."""
+"""The words for the parts of an inventory, each with its equivalent for a Pulumi program."""
 
 _WITHOUT_ARGUMENT = {"etcd_cluster": "the resource's name", "etcd_monitor": "the Monitor"}
 

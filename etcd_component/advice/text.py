@@ -63,7 +63,7 @@ class Text(str):
         return text
 
     def __getnewargs_ex__(self) -> tuple[tuple[str], dict[str, object]]:
-        # For copies: the words may contain braces, so they cannot serve as the template.
+        # A copy must be built from the template: the rendered words may contain braces.
         return (self.template,), self.values
 
     def __str__(self) -> str:
@@ -85,12 +85,18 @@ def parameter(name: str, value: object = None) -> Text:
 
 
 def either(inventory: str, arguments: str) -> Text:
-    """Return a text whose wording differs between the vocabularies by more than its terms."""
+    """Return a text with one wording for an inventory, and another for a program's arguments.
+
+    Use it if translating the parameters is not enough.
+    """
     return Text("{term}", term=_Either(inventory, arguments))
 
 
 def aside(words: str) -> Text:
-    """Return a text whose steps are not steps of the enclosing remedy, as for an alternative."""
+    """Return a text whose steps do not count as steps of the enclosing remedy.
+
+    Use it to mention an alternative.
+    """
     return Text("{term}", term=_Aside(words))
 
 
@@ -133,7 +139,10 @@ def render(text: str, terms: Terms) -> str:
 
 
 def spell_commands(text: str, spell: Spelling) -> str:
-    """Return a message with its commands as the reader types them. It keeps both vocabularies."""
+    """Return a message with `spell` applied to each command, as to add the reader's stack.
+
+    The result can still be rendered in both vocabularies.
+    """
     inventory, arguments = (flatten(text, terms, spell) for terms in Terms)
     return inventory if inventory == arguments else either(inventory, arguments)
 

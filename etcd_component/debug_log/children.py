@@ -67,7 +67,7 @@ class _NamedLine(str):
 
 
 def with_name(name: str, line: str) -> str:
-    """Return a remote command line that the log calls `name`."""
+    """Return the remote command `line`, tagged with the `name` that the log shows for it."""
     result = _NamedLine(line)
     result.name = name
     return result

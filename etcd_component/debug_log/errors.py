@@ -1,4 +1,7 @@
-"""Log lines for errors that the code ignores. They omit the text, which may quote a secret."""
+"""Log lines for errors that the code ignores.
+
+The lines omit an error's text, which may quote a secret.
+"""
 
 import contextlib
 import logging

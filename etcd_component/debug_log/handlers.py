@@ -16,9 +16,12 @@ from etcd_component.shared.io.printable import printable
 
 FILE_VARIABLE: Final = "ETCD_CLUSTER_LOG"
 RELAY_VARIABLE: Final = "ETCD_LOG_RELAY"
-"""The temporary file from which `etcd-cluster -v` prints the program's lines."""
+"""The variable that names a temporary file for the Pulumi program's log lines.
+
+`etcd-cluster -v` prints the lines from that file.
+"""
 STEPS_VARIABLE: Final = "ETCD_LOG_HAS_STEPS"
-"""Set if `etcd-cluster` logs the steps' output itself, from Pulumi's events.
+"""The variable that is set if `etcd-cluster` logs the steps' output, from Pulumi's events.
 
 The Pulumi program then does not log that output again.
 """

@@ -1,4 +1,4 @@
-"""Roles and users as the agent takes them."""
+"""Roles and users as the flags and the input of the agent's commands."""
 
 from collections.abc import Iterable, Mapping, Sequence
 

@@ -1,4 +1,4 @@
-"""What a node gets to take backups: settings with secrets."""
+"""The backup settings that an update installs on a node. They contain secrets."""
 
 import json
 from functools import partial
@@ -24,7 +24,7 @@ def is_due(cluster: Cluster, instance: Instance) -> bool:
 
 
 def step_input(cluster: Cluster, instance: Instance) -> ServiceInput:
-    """Return the settings, with the password of the user that takes backups."""
+    """Return the input of the step that installs the settings, with the backup user's password."""
     backup = cluster.settings.backup
     assert backup is not None
     return ServiceInput(
@@ -98,9 +98,9 @@ def _proxy(target: BackupTarget, settings: Settings | None) -> dict[str, str]:
 
 
 def risky_settings(cluster: Cluster) -> str:
-    """Return the settings that are hard to undo, as one word.
+    """Return the settings that are hard to undo (version, CAs, signer) as one string.
 
-    A backup is taken before they change.
+    An update takes a backup first if this string changes.
     """
     settings = cluster.settings
     trusted = "+".join(map(settings.label_of, settings.authorities))

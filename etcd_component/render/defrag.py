@@ -1,4 +1,4 @@
-"""What a node gets to defragment its member by rule: settings with a password."""
+"""The settings of a node's defragmentation timer. They contain a password."""
 
 import json
 from collections.abc import Iterable
@@ -11,15 +11,15 @@ from etcd_component.shared.space.defrag import Rule
 
 
 def is_due(cluster: Cluster, _instance: Instance) -> bool:
-    """Return whether the nodes have the timer.
+    """Return whether the instance gets the defragmentation timer.
 
-    Learners do, as their files can reach the quota too.
+    Learners get it too, because their database files can also reach the quota.
     """
     return bool(cluster.settings.defrag)
 
 
 def step_input(cluster: Cluster, _instance: Instance) -> ServiceInput:
-    """Return the settings, with the password of the timer's user."""
+    """Return the input of the step that installs the settings, with the timer's password."""
     defrag, kinds = cluster.settings.defrag, [client.kind for client in cluster.settings.clients]
     assert defrag is not None
     return ServiceInput(lambda password: settings(defrag, password, kinds), (defrag.user,))

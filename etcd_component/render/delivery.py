@@ -1,4 +1,4 @@
-"""The request that brings a client's files to one of its servers."""
+"""The request that installs a client's files on a machine which runs that client."""
 
 from etcd_component.model import Delivery
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY, ClientBundle, config_files
@@ -14,9 +14,10 @@ def request(
     former_names: tuple[str, ...] = (),
     tries_login: bool = True,
 ) -> DeliveryRequest:
-    """Return the request for a client's server.
+    """Return the request for one of the machines in a client's `hosts`.
 
-    `name` is the client's name. Pass it if the bundle has an interim user.
+    `name` is the client's declared name. Pass it if the bundle has the temporary user with which a
+    client logs in while its password changes.
     """
     pems = {KEY: bundle.key, CERTIFICATE: bundle.cert, CA: bundle.ca}
     return DeliveryRequest(

@@ -1,6 +1,6 @@
-"""The desired users, roles and backups in the state, which `status` and previews compare.
+"""The desired users, roles and backups, as they are stored in Pulumi's state.
 
-Only `passwords_digest` is secret.
+`status` and previews use these documents for comparisons. Only `passwords_digest` is secret.
 """
 
 import json

@@ -27,12 +27,12 @@ SystemCallErrorNumber=EPERM
 
 
 def is_due(_cluster: Cluster, instance: Instance) -> bool:
-    """Return whether something collects the instance's node metrics."""
+    """Return whether the instance exports node metrics, on a port or in a text file."""
     return bool(instance.exporter_port or instance.textfile_dir)
 
 
 def step_input(cluster: Cluster, instance: Instance) -> ServiceInput:
-    """Return the units."""
+    """Return the input of the step that installs the exporter: the texts of its units."""
     return ServiceInput(lambda: join_sections(units(cluster, instance)))
 
 

@@ -1,11 +1,14 @@
-"""What a node gets to provide Pigsty's files. The step `tls` then keeps them up to date."""
+"""The input of the step that puts copies of a node's certificates where Pigsty expects them.
+
+The step `tls` then keeps the copies up to date.
+"""
 
 from etcd_component.model import Cluster, Instance
 from etcd_component.render.service_input import ServiceInput, StepValue
 
 
 def is_due(cluster: Cluster, _instance: Instance) -> bool:
-    """Return whether the nodes provide the files."""
+    """Return whether the nodes keep copies of their certificates for Pigsty."""
     return bool(cluster.settings.pigsty_paths)
 
 

@@ -1,6 +1,6 @@
 """A self-signed certificate with which a restore logs in as root.
 
-Only the etcd that the restore starts for that purpose trusts the certificate.
+A restore starts a temporary etcd on the restored data, and only that etcd trusts the certificate.
 """
 
 import datetime as dt

@@ -1,4 +1,7 @@
-"""A CA that no machine trusts: for a preview that does not know the real one yet, and for mocks."""
+"""A placeholder CA for mocks, and for a preview that does not know the real CA yet.
+
+No machine trusts it.
+"""
 
 from datetime import UTC, datetime, timedelta
 

@@ -1,4 +1,8 @@
-"""What the step of a service gets, before Pulumi knows its secrets."""
+"""The input of the step that installs an optional service, such as the backup timer.
+
+Pulumi resolves secrets only later, so the input is described by a function and the values that it
+needs.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -8,7 +12,7 @@ from etcd_component.model import User
 
 
 class StepValue(Enum):
-    """A value that only a resource knows."""
+    """A value that is known only once a Pulumi resource has been created."""
 
     OWNER = auto()
     """The ID of the stack."""
@@ -28,6 +32,7 @@ class ServiceInput:
     needs: tuple[StepValue | User, ...] = ()
     """The values to pass to `stdin`.
 
-    A user stands for that user's password, which a step at `Moment.FILES` cannot have yet.
+    A user stands for that user's password. A step at `Moment.FILES` runs too early to get a
+    password, so it must not list a user.
     """
     flags: tuple[str, ...] = ()

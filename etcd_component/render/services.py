@@ -1,4 +1,7 @@
-"""The optional services that an instance is to have. Each has a module in this folder."""
+"""Which optional services, such as the backup timer, an instance needs.
+
+Each service has a module in this folder.
+"""
 
 import importlib
 from typing import Protocol, cast
@@ -9,7 +12,7 @@ from etcd_component.shared.machine.node_services import SERVICES, NodeService
 
 
 class Renderer(Protocol):
-    """The functions of the module that has a service's name, with underscores for hyphens."""
+    """The interface of a service's module, which is named after it with `_` in place of `-`."""
 
     def is_due(self, cluster: Cluster, instance: Instance, /) -> bool:
         """Return whether the instance is to have the service."""

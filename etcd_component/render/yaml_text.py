@@ -1,4 +1,4 @@
-"""YAML through libyaml where PyYAML has it: the same texts in a fifth of the time."""
+"""YAML output and parsing. libyaml is used if PyYAML has it: it is five times as fast."""
 
 import re
 from typing import Any, Final
@@ -8,7 +8,8 @@ import yaml
 _DUMPER: Final[Any] = type("Dumper", (getattr(yaml, "CSafeDumper", yaml.SafeDumper),), {})
 _LOADER: Final = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
-# Text that PyYAML would leave unquoted, although Go's parsers read it as a boolean or a number.
+# Quote the strings that PyYAML would leave bare, but that Go's parsers read as a boolean or a
+# number.
 _DUMPER.add_implicit_resolver("tag:yaml.org,2002:bool", re.compile(r"[yYnN]\Z"), "yYnN")
 _DUMPER.add_implicit_resolver(
     "tag:yaml.org,2002:float",

@@ -1,1 +1,4 @@
-"""Code that the agent and the Pulumi program share. Standard library only, Python 3.9 or newer."""
+"""Code that the Pulumi program shares with the agent, the program `etcd-node` on each node.
+
+It may use only the standard library of Python 3.9.
+"""

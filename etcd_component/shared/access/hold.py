@@ -1,4 +1,8 @@
-"""Retired logins and certificates that the members keep valid during a credential rotation."""
+"""Retired logins and certificates that the members keep valid during a credential rotation.
+
+Together they are called the hold. etcd has only one password for each user, so while a client's
+password changes, the client logs in as a temporary *interim user*, `NAME+interim-N`.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
 _INTERIM = "+interim-"
-"""A declared user name cannot contain `+`, so an interim user never collides with one."""
+"""The infix of an interim user's name. Declared names cannot contain `+`, so none collides."""
 
 
 def interim_user(user: str, number: int = 1) -> str:
@@ -32,7 +36,7 @@ def interim_users(names: Iterable[str]) -> list[str]:
 
 @dataclass(frozen=True)
 class Hold:
-    """The logins and certificates that stay valid until their successors are in use."""
+    """The logins and certificates that stay valid until clients use their replacements."""
 
     users: tuple[str, ...] = ()
     """The names of the held users in etcd. Each keeps its password and its interim users."""
@@ -46,7 +50,7 @@ class Hold:
 
     @classmethod
     def from_json(cls, values: Mapping[str, Iterable[str]]) -> Hold:
-        """Undo `asdict`. Raises KeyError, TypeError, ValueError."""
+        """Build a hold from the result of `asdict`. Raises KeyError, TypeError, ValueError."""
         serials = tuple(values["serials"])
         if not all(re.fullmatch("[0-9a-fA-F]+", serial) for serial in serials):
             raise ValueError("a serial number is not in hex")

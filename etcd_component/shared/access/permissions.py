@@ -23,7 +23,7 @@ class RangePermission:
     access: str
     """read, write or readwrite."""
     key: str
-    """Decoded with `surrogateescape`, like `end`."""
+    """The first key of the range. `key` and `end` are decoded with `surrogateescape`."""
     end: str = ""
 
     @classmethod

@@ -1,4 +1,5 @@
-"""Adoption of an etcd that another tool runs: what was found, and whether it can be adopted.
+"""Adoption: taking over a running etcd that another tool or another stack has installed.
 
-`plan/adoption/__init__.py` lists the steps of an adoption, and the way back from each.
+The modules describe what was found, and decide whether it can be adopted.
+`plan/adoption/__init__.py` lists the steps of an adoption, and how to undo each.
 """

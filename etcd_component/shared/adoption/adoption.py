@@ -1,6 +1,8 @@
 """Checks that a running etcd can be adopted, and that the inventory describes it.
 
-An adoption must not cut off any client, so it has to keep everything that a client may rely on.
+An adoption must not cut off any client, so it has to keep everything that a client may rely on. An
+*obstacle* is a problem of the running cluster, which no edit of the inventory fixes. A *mismatch*
+is a difference between the cluster and the inventory.
 """
 
 from __future__ import annotations
@@ -125,7 +127,8 @@ def _find_unit_conflict(
 def obstacles(found: Found) -> list[MachineFinding]:
     """Return the findings that prevent a member's adoption whatever the inventory says.
 
-    The fix is `MOVE` where no change of the running cluster is known to be safe.
+    Where no change of the running cluster is known to be safe, the fix is `MOVE`: move the clients
+    to a new cluster.
     """
     if found.container:
         return [
@@ -256,8 +259,8 @@ def _layout_obstacles(found: Found) -> Iterator[MachineFinding]:
             ),
             adoption_ways.move_wal(usual),
         )
-    # Do not report the WAL as a stray file: it has its own fix above, and a running member must not
-    # lose it.
+    # Do not report the WAL as a stray file. The finding above covers it, and the advice for stray
+    # files would take the WAL away from a running member.
     wal = posixpath.normpath(settings.get("wal-dir", usual)).removeprefix(f"{found.data_dir}/")
     if others := [name for name in found.beside_data if name != wal.partition("/")[0]]:
         yield MachineFinding(
@@ -315,8 +318,8 @@ def _cluster_obstacles(found: Found) -> Iterator[MachineFinding]:
     # password may be lost, so the adoption itself resets the password and frees space; see
     # `_quota_mismatches`.
     alarm = {Trouble.NOSPACE_HISTORY} if found.is_full and not found.installed else ()
-    # Before the adoption no stack has root's login. The table of operations treats that like a lost
-    # state.
+    # Before the adoption no stack has root's login. The rules in `operations.table` treat that like
+    # a lost Pulumi state.
     decision = table.decide_in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
     if decision.is_refused:
         yield MachineFinding(

@@ -1,4 +1,9 @@
-"""The record of an adoption on a node. `claim` writes it, and it drives all later steps."""
+"""The record of an adoption on a node.
+
+The agent's command `claim`, the first step on a machine, writes the record, and the later steps act
+on it. The *former unit* is the systemd unit that ran the member before. A *hand-back* returns the
+member to that unit.
+"""
 
 from __future__ import annotations
 
@@ -35,9 +40,9 @@ class NodeAdoption:
     """The former unit: the systemd unit that ran the member before the adoption."""
     was_enabled: bool = True
     user: str = ""
-    """The user of the former etcd."""
+    """The system user that ran etcd before the adoption."""
     program: str = ""
-    """The path of the former etcd."""
+    """The path of the etcd binary that the former unit runs."""
     version: str = ""
     """The release of the former etcd. This package's unit may run a later release."""
     cert_file: str = ""

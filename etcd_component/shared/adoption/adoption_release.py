@@ -1,4 +1,4 @@
-"""The releases with which a member of another tool can be adopted."""
+"""The releases of etcd to which an adoption may switch a member that another tool installed."""
 
 from __future__ import annotations
 
@@ -8,7 +8,8 @@ from etcd_component.etcd_api.versions import is_older, minor_of
 def can_switch(running: str, desired: str) -> bool:
     """Return whether an adoption may restart a member with the `desired` release.
 
-    That must be the running release or a later patch of it. The releases of a minor version share
-    their data format, so the former unit can still take the member back.
+    `desired` must be the running release or a later patch of it. The releases of a minor version
+    share their data format, so the previous binary can still run the member if the adoption is
+    undone.
     """
     return minor_of(running) == minor_of(desired) and not is_older(desired, running)

@@ -1,4 +1,4 @@
-"""Checks that a member which etcd-node installed loses no backups or metrics by an adoption."""
+"""Checks that an adoption loses no backups or metrics of a member that etcd-node installed."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The changes to a running cluster that a refused adoption may advise.
+"""The remedies for a refused adoption: changes that a person makes to the running cluster.
 
-`tests/node/test_adoption_ways.py` follows each remedy on nodes. An obstacle that has no remedy here
-gets `MOVE`.
+`tests/node/test_adoption_ways.py` follows each remedy on nodes. A problem that has no remedy here
+gets `MOVE`, the advice to move the clients to a new cluster.
 """
 
 from __future__ import annotations

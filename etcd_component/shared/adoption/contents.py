@@ -8,7 +8,7 @@ from etcd_component.etcd_api.members import Member
 from etcd_component.shared.patroni.scope import Scope
 
 KEY = "stores"
-"""A key that the printed JSON document always has."""
+"""A key that the report's JSON document always has."""
 DATA_PARENTS = ("/data", "/var/lib")
 """The directories in which a data directory is proposed for a new cluster."""
 
@@ -46,12 +46,12 @@ class ClusterKeys:
     error: str = ""
     """Why `scopes` may be incomplete; empty if all keys were read."""
     needs_login: bool = False
-    """Whether root's password would fix `error`."""
+    """Whether the keys could be read with root's password, which would end `error`."""
 
 
 @dataclass(frozen=True)
 class Contents:
-    """The answer of a machine."""
+    """The report of one machine."""
 
     stores: tuple[ClusterKeys, ...] = ()
     addresses: tuple[str, ...] = ()

@@ -32,7 +32,7 @@ def certificates_in(text: str) -> list[str]:
 
 @dataclass(frozen=True)
 class InspectionRequest:
-    """The logins to try, which go to standard input as JSON."""
+    """The logins that `etcd-node inspect` tries. It reads them as JSON on standard input."""
 
     root_password: str = field(default="", repr=False)
     """If empty, the password in Pigsty's file is tried, if that file exists."""
@@ -107,7 +107,7 @@ class Installed:
     cluster: str
     name: str
     owner: str
-    """The ID of the stack that claimed the machine."""
+    """The ID of the stack that the machine belongs to."""
     backup: str = ""
     """The backup settings as JSON, without passwords and keys; empty without backups."""
     users: tuple[str, ...] = ()
@@ -120,7 +120,7 @@ class Installed:
 
 @dataclass(frozen=True)
 class Found:
-    """A running etcd. Its files and its API are read only if it has a `unit`."""
+    """A running etcd. Without a systemd `unit`, its files and its API are not read."""
 
     pid: int
     unit: str = ""
@@ -133,7 +133,7 @@ class Found:
     user: str = ""
     origin: str = OTHER
     container: str = ""
-    """Such as `a Docker container`, `a Kubernetes pod` or `a snap`; empty on a plain machine."""
+    """The container in words, such as `a Docker container` or `a snap`; empty without one."""
     config_file: str = ""
     """The YAML file of --config-file."""
     environment_files: tuple[str, ...] = ()
@@ -148,7 +148,7 @@ class Found:
     client: Port = Port()
     peer: Port = Port()
     cluster_id: int = 0
-    """0 if unknown, like `member_id`."""
+    """The cluster's ID. It is 0 if unknown, and so is `member_id`."""
     member_id: int = 0
     members: tuple[Member, ...] = ()
     cluster_version: str = ""
@@ -162,7 +162,7 @@ class Found:
     alarms: tuple[str, ...] = ()
     access: Access = field(default_factory=Access)
     installed: Installed | None = None
-    """Set if the origin is `ours`."""
+    """What etcd-node has recorded; None unless `origin` is `ours`."""
     dependents: tuple[Dependent, ...] = ()
 
     @property
@@ -238,7 +238,7 @@ class Wanted:
     """The CA that will sign the member's new certificate; empty if that CA is generated."""
     revoked: tuple[str, ...] | None = None
     auth: bool | None = None
-    """`etcd_auth`."""
+    """The value of `etcd_auth`: whether authentication is to be on."""
     users: dict[str, bool] | None = None
     """For each declared user, whether its password is given and not generated.
 
@@ -256,6 +256,6 @@ class Wanted:
 def oldest_version(members: Iterable[Found]) -> str:
     """Return the oldest release that any of the members runs.
 
-    An adoption starts from that release, because every other member can go back to it.
+    An adoption starts from that release, because members with a later one can go back to it.
     """
     return min((found.version for found in members), key=numbers)

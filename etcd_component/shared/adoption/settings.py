@@ -1,6 +1,6 @@
-"""etcd's flags, environment and configuration file as one mapping by flag name. Pure.
+"""Parsers that turn etcd's flags, environment or configuration file into settings by flag name.
 
-Sources: `server/etcdmain/config.go` and `server/embed/config.go` of etcd.
+They perform no I/O. Sources: `server/etcdmain/config.go` and `server/embed/config.go` of etcd.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Whether a member takes a backup now, and which backups a store keeps."""
+"""Whether a member takes a backup now, and which backups a store keeps.
+
+A member's *rank* is its position among the voters. The first voter takes the backups, and each
+later one waits longer before it steps in. A backup is *verified* once a test restore has succeeded.
+"""
 
 from __future__ import annotations
 

@@ -33,20 +33,20 @@ NAME = re.compile(
 
 
 def stack_of(owner: str) -> str:
-    """Return the stack's ID in backup names, derived from the ID that claims its nodes."""
+    """Return the short ID that ends a stack's backup names. `owner` is the stack's full ID."""
     return hashlib.sha256(owner.encode()).hexdigest()[:8]
 
 
 @dataclass(frozen=True, order=True)
 class BackupName:
-    """`CLUSTER-20261218T140500Z-r81234-0123abcd`: sorts by time."""
+    """A backup's name, such as `CLUSTER-20261218T140500Z-r81234-0123abcd`. Names sort by time."""
 
     taken: int
     """When the snapshot was requested, in seconds since 1970."""
     revision: int
     cluster: str
     stack: str
-    """See `stack_of`."""
+    """The short ID of the stack that took the backup; see `stack_of`."""
 
     def __str__(self) -> str:
         taken = time.strftime(_FORMAT, time.gmtime(self.taken))
@@ -115,7 +115,7 @@ class Listing:
     """The backups in a store that belong to clusters of one name."""
 
     backups: tuple[StoredBackup, ...]
-    """The oldest first."""
+    """The complete backups, the oldest first."""
     incomplete: tuple[str, ...]
     """Files that belong to no complete backup."""
 

@@ -1,7 +1,7 @@
 """What to do about backups that are dated in the future.
 
-No node deletes such backups by itself, because every backup is in the future for a node whose clock
-is far behind.
+No node deletes such backups by itself: a node whose clock is far behind would take good backups for
+future ones.
 """
 
 from __future__ import annotations

@@ -42,7 +42,7 @@ class Manifest:
     """Seconds since 1970."""
     revision: int
     keys: int
-    """Revisions of keys, as `etcdutl snapshot status` counts them."""
+    """The number of key revisions, as `etcdutl snapshot status` counts them."""
     size: int
     """Bytes of the snapshot before encryption."""
     sha256: str
@@ -52,9 +52,12 @@ class Manifest:
     version: str
     """The release of etcd that the member ran."""
     root_password_generation: int
-    """The generation of root's password in the snapshot. A restore sets the current one."""
+    """The generation (the number) of root's password in the snapshot.
+
+    A restore replaces that password with the current one.
+    """
     recipients: tuple[str, ...] = ()
-    """Public keys of age for which it is encrypted; empty if it is not."""
+    """The age public keys for which the snapshot is encrypted; empty if it is not encrypted."""
     stored_size: int = 0
     """Bytes of the file in the store."""
     members: tuple[str, ...] = ()

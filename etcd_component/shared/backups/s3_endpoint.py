@@ -21,7 +21,7 @@ class AwsEndpoint(NamedTuple):
     server: str
     """The host name without the bucket."""
     private: str
-    """The labels that name a VPC endpoint, which exists in its own region only."""
+    """The labels of the host name that identify a VPC endpoint, which serves only one region."""
     service: str
     """The service with its variants, such as `s3-fips.dualstack`."""
     region: str

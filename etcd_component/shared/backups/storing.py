@@ -40,7 +40,10 @@ class Target:
     cluster: str
     store: Store
     stack: str = ""
-    """The ID of the stack whose backups count; empty for all stacks. See `names.stack_of`."""
+    """The short ID of the stack whose backups count; empty for all stacks.
+
+    See `backup_names.stack_of`.
+    """
 
     def __str__(self) -> str:
         return f"{self.name} ({self.store.where})"
@@ -204,7 +207,7 @@ class Target:
     def _has_unknown_format(self, manifest: str) -> bool:
         """Return whether a manifest has another release's schema. Raises StoreError.
 
-        Only that release knows which files belong to the backup.
+        Such a backup is not pruned, because only that release knows which files belong to it.
         """
         # Download into memory, because /tmp may be on the full disk that is being pruned.
         with scratch.directory("etcd-prune-") as work:

@@ -1,1 +1,5 @@
-"""The readings of the probes, and the one list of the causes that they can show."""
+"""The diagnosis of faults on nodes.
+
+A *probe* inspects one thing on a node, such as its disk, and its result is a *reading*. The rules
+that `causes` lists find the causes of faults in the readings.
+"""

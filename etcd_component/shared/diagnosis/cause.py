@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class DiagnosedCause:
-    """What the readings show to be wrong."""
+    """A fault that the readings of a node's probes show, with its remedy."""
 
     type: FindingType
     """The status reports the cause as a finding of this type."""
@@ -32,9 +32,9 @@ class DiagnosedCause:
     is_note: bool = False
     """Whether etcd works despite the cause. A note fails no preflight and explains no failure."""
     is_one_sided: bool = False
-    """Whether the cause is only a guess about another machine, made from one end of a link.
+    """Whether the cause is only a guess about another machine, from one end of a connection.
 
-    The status omits such a cause, because it inspects the other machine too.
+    `etcd-cluster status` omits such a cause, because it inspects the other machine too.
     """
 
     @property

@@ -1,4 +1,7 @@
-"""The one list of causes, which the preflight, a failed step and the status all use. Pure."""
+"""The rules that find the causes of faults in the readings of nodes. They perform no I/O.
+
+The preflight, a failed step and `etcd-cluster status` all use this one list.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ RULES: tuple[Callable[[Mapping[str, Readings]], Iterable[DiagnosedCause]], ...] 
     clocks.find_skew,
     network.find_causes,
 )
-"""The rules in order: a cause comes before those that may follow from it."""
+"""The rules in order. A rule for a cause comes before the rules for its possible effects."""
 
 
 def diagnose(nodes: Mapping[str, Readings]) -> list[DiagnosedCause]:

@@ -1,4 +1,4 @@
-"""The cause of a node whose clock differs from those of the others."""
+"""The diagnosis of clock skew between nodes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The causes on a data disk: it hangs, fails, is read-only, full or slow."""
+"""The diagnosis of a data disk that hangs, fails, or is read-only, full or slow."""
 
 from __future__ import annotations
 
@@ -68,7 +68,10 @@ _HARMFUL_FLUSH = 0.5
 Two such flushes use up the default election timeout.
 """
 _LEAST_EVIDENCE = 1.0
-"""Seconds that etcd must have waited in all, so that one hiccup is not a finding."""
+"""The total seconds that etcd must have waited for flushes before they are reported.
+
+A single hiccup is then not a finding.
+"""
 _SLOW_TRIAL_MS = 10.0
 
 
@@ -136,7 +139,10 @@ def find_slow_flushes(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
 
 
 def find_bad_trial_write(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
-    """Yield a cause if the preflight's trial write failed or was slow. That needs no etcd."""
+    """Yield a cause if the preflight's test write to the data disk failed or was slow.
+
+    This check works without a running etcd.
+    """
     trial = seen.trial_write
     if trial.lacks_inodes:
         remedy = by_hand(Action.FREE_DISK, advise_on_inodes(trial.directory), name)

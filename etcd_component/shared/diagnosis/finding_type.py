@@ -1,7 +1,8 @@
-"""A type of finding declares its key, its row in the manual, and how the status treats it.
+"""The declaration of a type of finding, which is a problem or note of `etcd-cluster status`.
 
-Each type is a constant beside the function that finds it. The defaults suit a note or an ordinary
-problem. This module is shared because the nodes find the causes too.
+A type has a key, a row in the manual, and flags that say how the status treats it. Each type is a
+constant beside the function that finds it. The defaults suit a note or an ordinary problem. The
+module is in `shared` because the nodes diagnose faults with these types too.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ class Trait(Flag):
     MAY_ADVISE_RESTORE = auto()
     """Without a quorum, the finding may advise a restore.
 
-    Missing disks must be mounted before that.
+    A disk that is not mounted must be mounted before such a restore.
     """
     DISK_FAILURE = auto()
     """The member cannot write to its data disk."""
@@ -53,17 +54,21 @@ class Trait(Flag):
     PRINTED_ONCE = auto()
     """Members with the same message share one line of the text output."""
     NOT_IN_PREVIEW = auto()
-    """A preview omits it, because another warning or the planned resources show the same."""
+    """A preview omits the finding, because another warning or the plan shows the same."""
     NEEDS_CONNECTION = auto()
-    """A preview omits it if no member is reachable from here."""
+    """A preview omits the finding if the machine that runs Pulumi reaches no member."""
     LOCKOUT = auto()
-    """etcd rejects a client, so this finding on PostgreSQL also counts as one on clients."""
+    """etcd rejects a Patroni.
+
+    The finding is about PostgreSQL, but also counts as a problem of etcd's clients.
+    """
 
 
 class Condition(Flag):
-    """A condition hides the findings that it explains, because their advice would mislead.
+    """A state of a member or cluster that hides the findings which it explains.
 
-    Only RESTORE also hides findings about the cluster as a whole.
+    Their advice would mislead. A type lists its conditions in `hidden_by`. Only RESTORE also hides
+    findings about the cluster as a whole.
     """
 
     NONE = 0
@@ -76,13 +81,13 @@ class Condition(Flag):
     MISSING_MOUNT = auto()
     """A disk of the member is not mounted."""
     LOST_WRITES = auto()
-    """The member has writes that the others lost, or crashes because another member does."""
+    """The member has writes that the others lost, or crashes because another has such writes."""
     RESTORE = auto()
     """A restore has not finished."""
     HAND_BACK = auto()
-    """A member was handed back to the former tool.
+    """An adopted member was handed back to the tool that ran it before.
 
-    A hand-back also removes the timers' etcd users.
+    A hand-back also removes the etcd users of the backup and defragmentation timers.
     """
     UPDATE = auto()
     """An update has not finished, so its last steps have not run."""
@@ -110,7 +115,7 @@ class Urgency(IntEnum):
     UNFINISHED = auto()
     OUTAGE = auto()
     OBSTACLE = auto()
-    """The table of operations blocks the fix, and the advised steps only unblock it."""
+    """The rules in `operations.table` block the fix, and the advised steps only unblock it."""
     UNEXPLAINED_OUTAGE = auto()
     OTHER = auto()
     UNEXPLAINED = auto()
@@ -118,10 +123,10 @@ class Urgency(IntEnum):
 
 @dataclass(frozen=True)
 class FindingType:
-    """All findings with one key share this declaration."""
+    """The declaration that all findings with one key share."""
 
     key: str
-    """`status --json` prints it, so it must never change."""
+    """The type's name. `status --json` prints it, so it must never change."""
     section: Section
     meaning: str
     """The description for the manual, in Markdown.

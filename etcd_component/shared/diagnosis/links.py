@@ -1,6 +1,6 @@
-"""How far new connections from one node get.
+"""The results of test connections (links) from one node to the ports of the members.
 
-Established connections prove nothing, because they outlive a change of a firewall.
+Only new connections are tested, because established ones outlive a change of a firewall.
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ class Network:
     is_listed: bool = False
     """Whether the probed ports come from etcd's member list.
 
-    Otherwise nothing may listen on them yet.
+    If not, a refused connection may only mean that the member has not started yet.
     """
     is_isolated: bool = False
     """Whether the node reaches no other peer port, and its etcd has no leader."""

@@ -1,4 +1,4 @@
-"""The causes that the links between the nodes show. Pure.
+"""The diagnosis of the network from test connections (links) between nodes. It performs no I/O.
 
 A machine that is off looks like a firewall that drops packets, and a stopped etcd looks like a
 firewall that resets connections. A failed link therefore counts as a fault only if there is
@@ -49,8 +49,8 @@ def causes_in(networks: Mapping[str, Network]) -> Iterator[DiagnosedCause]:
             elif proven:
                 yield causes.cut_off(name, proven)
             else:
-                # Links that are not from the member list give only a note: a member that does not
-                # run has another reason to fail.
+                # Give only a note if the probed ports are not from etcd's member list. The member
+                # then probably does not run, and so has another reason to fail.
                 yield replace(causes.cut_off_or_alone(name, cut), is_note=not network.is_listed)
     yield from _group_into_causes(faults)
 
@@ -94,7 +94,8 @@ def _faults(networks: Mapping[str, Network]) -> Iterator[tuple[Fault, _Kind]]:
 def _classify_link(link: Link, own: Network, other: Network | None) -> _Kind | None:
     """Return the kind of a link's fault, or None if it has none.
 
-    `other` is the reading at the link's far end, if there is one.
+    `own` and `other` are the readings of the link's source and target. `other` is None if the
+    target was not inspected.
     """
     is_expected = other or own.is_preflight or link.name in own.connected
     if link.outcome == links.UNRESOLVED and not is_expected:

@@ -1,6 +1,7 @@
 """The message and the remedy for each kind of fault between nodes; `network` decides the kind.
 
-Each function takes the member on whose machine to look, and the faults of that kind there.
+Most functions take `name`, the member on whose machine to look for the fault, and `faults`, the
+failed connections of that kind.
 """
 
 from __future__ import annotations
@@ -70,12 +71,12 @@ PEER_TLS = FindingType(
 
 
 class Fault(NamedTuple):
-    """A failed link of the member `source`."""
+    """A failed test connection from the member `source`."""
 
     source: str
     link: links.Link
     expected: tuple[str, ...] = ()
-    """What the link's host resolves to on that machine itself, if known."""
+    """The addresses that the target's name resolves to on the target itself, if known."""
 
     @property
     def ends(self) -> frozenset[str]:
@@ -186,7 +187,7 @@ def _blocked_cause(
 def no_name_server(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
     """Return the cause for a machine whose name server fails or times out.
 
-    That says nothing about whether the names themselves are correct.
+    The members' names may still be correct.
     """
     hosts = _join_with_and(each.link.host for each in faults)
     problem = f"{name} cannot resolve {hosts}: its name server fails, or does not answer in time"

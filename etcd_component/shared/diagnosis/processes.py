@@ -1,4 +1,4 @@
-"""The causes in etcd's process: it is suspended, has reached a limit, or was killed."""
+"""The diagnosis of an etcd process that is suspended, has reached a limit, or was killed."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the probes of one node have seen."""
+"""The results of one node's probes, which inspect its network, disks, etcd process and clock."""
 
 from __future__ import annotations
 
@@ -30,7 +30,8 @@ class Unknown:
 class Readings:
     """One field for each probe of `agent.probes.survey`. A default means that nothing was seen.
 
-    The status decodes this by its annotations, so their types must be imported at run time.
+    The status decodes this class from JSON by its annotations, so the fields' types must be
+    imported at run time.
     """
 
     unknown: tuple[Unknown, ...] = ()

@@ -1,4 +1,4 @@
-"""Whether a member could connect to the other voters again after a restart. Pure."""
+"""The check that a member could connect to the other voters after a restart. It performs no I/O."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ if TYPE_CHECKING:
 def objection(name: str, found: Sequence[Link], voters: int, *, is_recovery: bool) -> str:
     """Return why the member must not restart, or "" if it could reconnect afterwards.
 
-    `found` holds its links to the peer ports of the healthy voters.
+    `found` holds its test connections (links) to the peer ports of the healthy voters.
+    `is_recovery` marks a restart that repairs the cluster, such as one with a higher quota.
 
     - A blocked link prevents the restart. A recovery only needs to reach a quorum of the `voters`.
     - A refused connection counts only if no quorum is reached, because a voter announces a new peer

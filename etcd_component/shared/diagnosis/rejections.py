@@ -18,7 +18,10 @@ NO_SUITE = "they have no cipher suite in common"
 """Four values of `Rejection.detail` for a handshake, which callers treat specially."""
 
 RECENT_SECONDS = 120
-"""The period that a node's facts cover. Patroni retries in each cycle, by default every 10 s."""
+"""How far back a node's report looks for rejections.
+
+A rejected Patroni shows up within this time: it retries in each cycle, by default every 10 s.
+"""
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""The failure of a step that does not know its own cause."""
+"""The error for a step that sees only a symptom, so that the agent must look for the cause."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The description of an unexpected error, for code that must go on after it."""
+"""A description of an unexpected error, for code that reports the error and continues."""
 
 from __future__ import annotations
 

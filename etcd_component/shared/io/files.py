@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 OWN = r"^# Written by etcd-(node|monitor)"
-"""A line that every unit and wrapper of etcd-node and etcd-monitor contains."""
+"""The pattern for a line in every unit and wrapper script of etcd-node and etcd-monitor."""
 
 _FLUSHED_AT = 1024 * 1024
 """The bytes that `SteadyWriter` writes between two flushes. That takes a few milliseconds."""
@@ -112,7 +112,10 @@ def atomic_write(
 
 
 def _prepare_temporary(path: Path) -> Path:
-    """Return a hidden path for a file's next content, and delete such files of killed writers."""
+    """Return a hidden temporary path for a file's next content.
+
+    Also delete the temporary files that killed writers of the file have left.
+    """
     _remove_abandoned(path)
     return path.with_name(f".{path.name}.{os.getpid()}.new")
 

@@ -67,8 +67,8 @@ class Address:
 def open_url(address: Address, connect: float, answer: float) -> http.client.HTTPResponse:
     """Request a URL and return the unread response. Raises OSError, ValueError, HTTPException.
 
-    `connect` and `answer` are timeouts in seconds, for the connection and for each read. Only the
-    proxy of the address is used, not one of the environment; it may raise ProxyError.
+    `connect` and `answer` are timeouts in seconds, for the connection and for each read. Only
+    `address.proxy` is used, never a proxy of the environment. Raises ProxyError if the proxy fails.
     """
     opener = urllib.request.OpenerDirector()
     for handler in (
@@ -193,7 +193,7 @@ def may_pass(error: Exception) -> bool:
 
 
 def reason(error: object) -> str:
-    """Describe a download error. The standard library's own text may contain the URL."""
+    """Describe a download error without its URL, which Python's own text may contain."""
     if isinstance(error, ProxyError):
         return str(error)
     if isinstance(error, urllib.error.HTTPError):

@@ -1,4 +1,8 @@
-"""The output of a run: limited in size, with a last line that proves that it completed."""
+"""The output of one run of a command on a node.
+
+It is limited in size, and its last line proves that the command completed. Messages are worded in
+the *reader's terms*: the parameters of an inventory, or the arguments of a Pulumi program.
+"""
 
 from __future__ import annotations
 
@@ -16,11 +20,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
 WARNING = "warning: "
-"""The prefix by which the program and `etcd-cluster` find the line of a warning."""
+"""The prefix by which the Pulumi program and `etcd-cluster` find the line of a warning."""
 ANNOTATION = 'result v1: {"warning": '
-"""The prefix of the line that says whether the next warning is urgent, and who is down.
+"""The prefix of a line that describes the next warning: its urgency, and the members down.
 
-The line starts like a step's result, so older releases hide it too.
+The line starts like a step's result, so older releases hide it from the user too.
 """
 PROGRESS = " ..."
 """The suffix of a line that matters only while its step runs, or if the step fails."""
@@ -52,7 +56,7 @@ class Refusal(Exception):
 
 
 class AskAnother(Refusal):
-    """Another member may do what this one refuses. The exit status tells the caller so."""
+    """A refusal after which the caller may try another member. The exit status says so."""
 
     status = 75
 
@@ -207,7 +211,8 @@ def prove(program: str, command: str, result: str = "") -> None:
     """Print the last line of a command that changes something, which proves that it completed.
 
     The exit status is no proof: an SSH server that runs a different command may also report
-    success. The lines of `result` come directly before, however much was printed.
+    success. The lines of `result` are printed directly before that line, even if the limit of lines
+    was reached.
     """
     last = printable_message(_State.last).strip().rpartition("\n")[2].strip() or "done"
     if result:

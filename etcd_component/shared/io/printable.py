@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 
 _IMITATION = r"(?m)^([ \t]*)(?![> \t])(?=Fix:|result v\d+:|.*\[etcd-\w+ [\w-]+ done\]$)"
-"""The start of a line that looks like our closing advice, or a step's result or last line."""
+"""The start of a line that imitates our "Fix:" advice, or a step's result or last line."""
 
 
 def printable(line: str) -> str:

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     import socket
 
 LOGIN_NAME = "proxy"
-"""The `name` of the proxy's line among the logins on standard input."""
+"""The `name` that marks the proxy's login among the logins on a command's standard input."""
 
 
 class ProxyError(Exception):

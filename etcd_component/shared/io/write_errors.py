@@ -43,7 +43,7 @@ def advise_on_inodes(directory: Path | str) -> str:
 
 
 def advice(path: Path | None, number: int | None = errno.ENOSPC) -> str:
-    """Return the advice for an errno, as the start of a sentence that ends "and run ..."."""
+    """Return the advice for an errno. The caller ends the sentence with "and run ..."."""
     if number != errno.ENOSPC:
         return _ADVICE.get(number or 0, "Fix that")
     if path and lacks_inodes(path):

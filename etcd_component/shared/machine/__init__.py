@@ -1,1 +1,1 @@
-"""What is where on a machine: paths, disks, units, and the problems that they can have."""
+"""The paths, disks and systemd units of a machine, and the problems that they can have."""

@@ -1,4 +1,4 @@
-"""A disk that belongs below a directory and is not mounted."""
+"""A disk that /etc/fstab or a mount unit declares, but that is not mounted."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ class Missing:
         )
 
     def fix(self, instance: str = "") -> Remedy:
-        """Return the remedy for an instance's node: mount the disk, or forget it if it is gone."""
+        """Return the remedy: mount the disk, or delete its declaration if it is gone for good."""
         point, unit = shlex.quote(self.point), shlex.quote(Path(self.file).name)
         is_unit = self.file.endswith(".mount")
         # Restart only a stale bind mount: a restart propagates to etcd and to the units that depend

@@ -8,22 +8,22 @@ from etcd_component.shared.io import files
 
 PROGRAM = Path("/usr/local/sbin/etcd-monitor")
 RUN = Path("/run/etcd-monitor")
-"""Only root can write here: another user must not be able to place a link where root writes."""
+"""The runtime directory. Only root can write here, so no other user can plant a link."""
 CONFIGURATION = Path("/etc/etcd-monitor")
 OWNER = CONFIGURATION / "owner"
-"""The file with the ID of the stack that claimed the machine."""
+"""The file with the ID of the stack that the machine belongs to."""
 FORMAT = CONFIGURATION / "format"
-"""The format of these files; see `formats`."""
+"""The file that records the format of the monitor's files; see `formats`."""
 DATA = CONFIGURATION / "data"
 """The file with the path of the data directory, as the inventory gives it."""
 REAL_DATA = CONFIGURATION / "real-data"
 """The file with the path of the data directory, with links resolved at the installation."""
 MADE_PARENT = CONFIGURATION / "found-parent"
-"""The file that names the data directory's nearest parent from before the installation."""
+"""The file that names the data directory's nearest parent that existed before installation."""
 INSTALLING = CONFIGURATION / "installing"
 """Exists while the package is being installed."""
 INSTALLED = CONFIGURATION / "installed-files"
-"""The files that updates have installed in this directory, one on each line."""
+"""The file that lists the files which updates have installed in this directory, one a line."""
 USER = "etcd-monitor"
 HTTP_USER = "monitor"
 """The user name for HTTP, if the monitor requires a password."""

@@ -1,7 +1,8 @@
-"""The table of the optional services that an instance may have on its node.
+"""The optional services that an instance may have on its node, such as the backup timer.
 
-A row has two modules. `render/NAME.py` says when the service is due and what its step gets; see
-`render.services`. Its `module` in the agent installs it, recognises it and removes it; see
+Each service has two modules. `render/NAME.py` says whether an instance needs the service, and
+builds the input of the step that installs it; see `render.services`. The agent's module, which
+`NodeService.module` names, installs, detects and removes the service; see
 `agent.member.units.services`.
 """
 
@@ -33,7 +34,10 @@ class Moment(Enum):
 
 
 class Announcement(NamedTuple):
-    """What a preview says that instances do, with `<singular|plural>` for the forms of a verb."""
+    """The phrases with which a preview announces that a service is turned on, off or changed.
+
+    `<singular|plural>` gives the forms of a verb, for one instance and for several.
+    """
 
     on: str
     off: str
@@ -48,7 +52,7 @@ class NodeService:
     """
 
     name: str
-    """The end of its step's name, and its name in facts and in `--prune`."""
+    """The service's name in a node's facts, in `--prune`, and at the end of its step's name."""
     command: str
     """The command of the agent that installs it, and removes it with `--remove`."""
     help: str
@@ -69,9 +73,10 @@ class NodeService:
     removed: str
     """The last line of `--remove`, with the fields `cluster` and `name`."""
     kept: str
-    """The last line of `--remove` if an unfinished adoption keeps the service.
+    """The last line of `--remove` if the service stays because an adoption has not finished.
 
-    The service then stays for the former stack. Empty for a service that is never kept.
+    The stack that the member is adopted from still needs the service then. Empty for a service that
+    is never kept.
     """
     units: tuple[str, ...] = ()
     """The suffixes of the systemd units that the service may have.
@@ -79,7 +84,7 @@ class NodeService:
     A unit with such a name may belong to another program, so `module` checks who wrote it.
     """
     without: str = ""
-    """The advice to turn the service off, for when another program's unit has one of its names."""
+    """The advice to turn the service off, given if another program's unit has a name it needs."""
     options: str = "RemovableOptions"
     """The class of the command's options in `agent.runtime.options`."""
     limit: int = 120
@@ -163,7 +168,7 @@ PIGSTY_PATHS = NodeService(
     command="pigsty-paths",
     help="keep copies of the certificate files where Pigsty expects them",
     module="pki.pigsty_paths",
-    # Until its adoption, a member reads its certificate from these files.
+    # Wait for the rollout: until it is adopted, a member reads its certificate from these files.
     moment=Moment.ROLLOUT,
     needs_data_disk=False,
     words=Text("the files of {etcd_pigsty_paths}"),

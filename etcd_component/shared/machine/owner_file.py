@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 OWNER_FILE = ".etcd-node"
-"""The file in a data directory that has its owner and its format."""
+"""The name of the file that records a data directory's owner and format."""
 
 
 def names_instance(record: dict[str, str], cluster: str, name: str, owner: str) -> bool:

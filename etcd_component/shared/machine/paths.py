@@ -13,8 +13,9 @@ CONFIGURATIONS = Path("/etc/etcd")
 FORMER_ETC_OWNER = Path("/etc/.etcd-node-former-owner")
 """A note of who owned /etc/etcd before an adoption.
 
-The adoption's record stores that too, but the record is inside /etc/etcd, and may exist only while
-root owns that directory. This file covers the time before and after.
+The adoption's record stores the owner too, but the record is inside /etc/etcd, and may exist only
+while root owns that directory. This file keeps the owner before the record is written, and after
+the record is deleted.
 """
 SOFTWARE = Path("/opt/etcd")
 VERSIONS = SOFTWARE / "versions"
@@ -22,7 +23,7 @@ UNITS = Path("/etc/systemd/system")
 PROGRAM = Path("/usr/local/sbin/etcd-node")
 ETCDCTL = Path("/usr/local/sbin/etcdctl")
 RUN = Path("/run/etcd-node")
-"""Only root can write here: etcd's user must not be able to place a link where root writes."""
+"""The runtime directory. Only root can write here, so etcd's user cannot plant a link."""
 SNAPSHOTS = Path("/var/lib/etcd-node")
 FINAL_SNAPSHOTS = Path("/var/backups/etcd/final")
 _NAME = re.compile("[a-z0-9-][a-z0-9.-]*")
@@ -42,7 +43,8 @@ class _Kept:
 class _OfMember(_Kept):
     """A file about the current member, which becomes invalid when that member is replaced.
 
-    Most are markers, which only `runtime.node_state` reads and only `runtime.markers` writes.
+    Most are markers: small files in which an operation records its progress. Only
+    `runtime.node_state` reads markers, and only `runtime.markers` writes them.
     """
 
 
@@ -95,7 +97,7 @@ class Paths:
     pki = _Kept("pki")
     """A link to the directory with the current certificates."""
     claim = _Kept("claim")
-    """The instance and the stack that this machine belongs to."""
+    """The file that names the instance and its stack, so that no other stack changes the node."""
     made_parent = _Kept("found-parent")
     """The nearest parent of the data directory that existed before the installation."""
     own_data = _Kept("own-data")
@@ -109,16 +111,16 @@ class Paths:
     former = _Kept("former")
     """A directory with copies of the files that an adopted member had before."""
     staged_unit = _Kept("unit")
-    """The unit of an adopted member, which replaces the former one at the switch."""
+    """The new unit of a member that is being adopted, until it replaces the other tool's unit."""
 
     first_owner = _OfMember("owner")
     """The owner file of release 0.1.
 
-    After a conversion it holds a text that release 0.1 takes for another stack's ID, so that
-    release leaves the machine alone.
+    Once the node is converted to a later release, the file holds a text that release 0.1 takes for
+    another stack's ID. Release 0.1 then leaves the machine alone.
     """
     guard = _OfMember("guard")
-    """Exists while the stack uses the instance; says whether the safeguard is on."""
+    """Exists while the stack uses the instance, and says whether `etcd_safeguard` is on."""
     membership = _OfMember("membership.yaml")
     """etcd's settings for joining or bootstrapping, or a note that the member has joined."""
     known_peers = _OfMember("peers")
@@ -128,25 +130,25 @@ class Paths:
     rejoined = _OfMember("rejoin")
     """The value of etcd_rejoin at the last completed rejoin."""
     rejoin_begun = _OfMember("rejoin-begun")
-    """`NUMBER KEPT-COPY` of a rejoin in progress."""
+    """The number of a rejoin in progress, and the name of its copy of the previous data."""
     repaired = _OfMember("repair")
     """The value of etcd_repair at the last completed repair."""
     restored = _OfMember("restored")
     """The number of the last completed restore."""
     restore_prepared = _OfMember("restore-prepared")
-    """The data that the next step of a restore switches to."""
+    """A description of the restored data that the next step of a restore switches to."""
     restore_request = _OfMember("restore-request")
     """The number of the last restore that was prepared here, and a digest of its `from`."""
     restore_stopped = _OfMember("restore-stopped")
     """Exists while the member must stay stopped, because a restore replaces its cluster."""
     fenced = _OfMember("fenced")
-    """The cluster that a restore has replaced without this member."""
+    """Exists once the member is known to have missed a restore, and so must stay stopped."""
     members_seen = _OfMember("members-seen")
-    """The member list when etcd last ran, and the members that restores left behind."""
+    """The member list when etcd last ran, and the members that have missed a restore."""
     left_behind = _OfMember("left-behind")
-    """The members that the stack says a restore left behind, as lines `name=peer-url`."""
+    """The members that have missed a restore according to the stack, as `name=peer-url` lines."""
     former_stack = _OfMember("former-stack")
-    """Claim and counters of the stack that the member is being adopted from."""
+    """Copies of the files of the stack that the member is being adopted from, such as `claim`."""
     superseded = _OfMember("superseded")
     """The IDs of the stacks that the member was adopted from."""
     any_peer_name = _OfMember("any-peer-name")
@@ -156,7 +158,10 @@ class Paths:
     certificates.
     """
     hidden = _OfMember("hidden")
-    """Makes a learner hide its client URL from Patroni, even if its settings do not."""
+    """While this file exists, a learner hides its client URL from Patroni.
+
+    That holds even if its settings have the real URL.
+    """
     former_peer_url = _OfMember("former-peer-url")
     """The previous peer URL, while a change of the peer port is in progress."""
     new_endpoint = _OfMember("new-endpoint")
@@ -193,7 +198,7 @@ class Paths:
     last_refusal = _UntilBoot("refusal")
     """The step of an update that was refused last, and on the next line its message."""
     started = _UntilBoot("started")
-    """What the running process was started with."""
+    """A record of the inputs that the running etcd was started with."""
     bootstrapping = _UntilBoot("founding")
     """The process ID of the run that may bootstrap the cluster."""
     revealed = _UntilBoot("revealed")
@@ -235,7 +240,7 @@ class Paths:
 
     @property
     def fence_unit_file(self) -> Path:
-        """The path of the unit that stops a member whose cluster was restored without it."""
+        """The path of the unit that stops a member which has missed a restore of its cluster."""
         return UNITS / (self.unit[: -len(".service")] + "_fence.service")
 
 

@@ -1,4 +1,8 @@
-"""The limits and the client URL in the text of etcd's configuration file."""
+"""The limits and the client URL in the text of etcd's configuration file.
+
+A learner may *hide* its client URL: it advertises the URL with a scheme that Patroni skips. See
+`etcd_api.hidden_urls`.
+"""
 
 from __future__ import annotations
 

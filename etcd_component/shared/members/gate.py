@@ -1,6 +1,6 @@
-"""The health gate: whether a member may stop for a moment, as `operations.table` rules.
+"""The health gate, which checks by the rules of `operations.table` whether a member may stop.
 
-A restart needs all other voters. An operation that ends NOSPACE, such as raising the quota, needs
+A restart needs all other voters. A recovery that ends NOSPACE, such as raising the quota, needs
 only a quorum of them. Learners do not count for the quorum, so they never block a restart, which
 may even fix them. A learner's own restart costs no vote, so a quorum is enough for it.
 """
@@ -87,7 +87,7 @@ class View:
 
 @dataclass(frozen=True)
 class Pass:
-    """The member may restart."""
+    """The verdict that the member may stop, with what its node must do or report first."""
 
     own: Member
     leads: bool
@@ -95,7 +95,7 @@ class Pass:
     successor: Member | None
     """The member that takes over the leadership; None in a cluster of one voter."""
     abandoned: tuple[Member, ...] = ()
-    """Learners that never started."""
+    """Learners that never started, which the node should remove."""
     unhealthy_learners: tuple[str, ...] = ()
     """The problems of other learners."""
     absent_voters: tuple[str, ...] = ()
@@ -152,11 +152,11 @@ def find_refusal(view: View, asked: Operation = Operation.RESTART) -> RefuseVerd
 
 
 def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | RefuseVerdict:
-    """Return the `find_refusal`, or else what the node must do before its member stops.
+    """Return the refusal of `find_refusal`, or else a `Pass` that lets the member stop.
 
-    All declared members have joined before the first rollout starts, so a learner that never
-    started is left from a failed join. `Pass.abandoned` lists such learners for removal: nothing
-    else would remove them, and etcd accepts no other learner while one exists.
+    All declared members have joined before the first rolling restart begins, so a learner that
+    never started is left from a failed join. `Pass.abandoned` lists such learners for removal:
+    nothing else would remove them, and etcd accepts no other learner while one exists.
     """
     if refused := find_refusal(view, asked):
         return refused
@@ -200,7 +200,7 @@ def _space_fault(
 
 
 def choose_successor(voters: Sequence[Member]) -> Member | None:
-    """Return the voter with the lowest number, or None if there are no voters.
+    """Return the next leader: the voter whose name ends in the lowest number; None without any.
 
     Members restart in the order of their numbers, so that voter has usually restarted already, and
     will not have to transfer the leadership again.
@@ -211,7 +211,7 @@ def choose_successor(voters: Sequence[Member]) -> Member | None:
 def choose_healthy(
     members: Sequence[ObservedMember], leader: ObservedMember
 ) -> Member | RefuseVerdict:
-    """Return the successor among `members`, or why none of them can take over from the leader."""
+    """Return the next leader among `members`, or why none of them can take over."""
     voters = [each for each in members if each.is_voter]
     reason = text.join("; ", _faults(voters, leader)) or codes.Coded(
         "no-voter-in-zone", "the cluster lists no voter in that zone"
@@ -251,7 +251,10 @@ def _cluster_fault(view: View) -> str:
 
 
 def alarm_fault(alarms: Sequence[Alarm]) -> str:
-    """Return the fault for an alarm other than NOSPACE, which lets no member stop; else ""."""
+    """Describe the first alarm other than NOSPACE, or return "" if there is none.
+
+    No member may stop during such an alarm.
+    """
     for alarm in alarms:
         if alarm.kind != NOSPACE:
             return describe_alarm(alarm.kind)

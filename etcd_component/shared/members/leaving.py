@@ -31,7 +31,7 @@ class LeaveObservation:
     answers: bool
     """Whether its own peer port returned the member list."""
     peers_noted: bool
-    """Whether the file with the other members exists."""
+    """Whether `peers_file`, the node's list of the other members, exists."""
     peers_file: str
     unit: str
 
@@ -40,7 +40,7 @@ class WayOfLeaving(Enum):
     """How an instance leaves."""
 
     THROUGH_VOTERS = auto()
-    """The voters that were seen remove its member; then it stops."""
+    """The other voters remove the instance's member from the cluster; then the instance stops."""
     NEVER_JOINED = auto()
     """No cluster lists it, so it only stops."""
 

@@ -78,9 +78,10 @@ def destination(authority: str, listed: Iterable[Peer], moved: Iterable[Peer]) -
 
 
 def endpoints(members: Iterable[Member], moved: Iterable[Peer]) -> list[str]:
-    """Return the client URLs of the started voters, except those with a former address.
+    """Return the client URLs of the started voters, except those that list an outdated address.
 
-    A moved member announces its new client URL only once it is ready.
+    A moved member announces its new client URL only once it is ready, so until then the member list
+    has the old one.
     """
     hosts = {peer.name: urlsplit(peer.url).hostname for peer in moved}
     return [

@@ -1,4 +1,4 @@
-"""What would keep a running member from starting again, and the advice for it. Pure."""
+"""What would keep a running member from starting again, and the advice for it. Performs no I/O."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def back_up(name: str, *, has_backups: bool) -> Remedy:
 def advice(name: str, obstacles: Sequence[StartObstacle], *, has_backups: bool) -> str:
     """Return the first thing to do about the obstacles.
 
-    For incomplete data that is only a backup, because the fix depends on the other members.
+    If the data is incomplete, advise only a backup, because the fix depends on the other members.
     """
     if any(each.is_of_data for each in obstacles):
         return back_up(name, has_backups=has_backups) + Text("; then follow {etcd-cluster:status}")

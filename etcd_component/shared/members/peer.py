@@ -1,4 +1,4 @@
-"""Other members, as command lines and files name them."""
+"""The name and peer URL of another member, and the parser of their `name=peer-url` form."""
 
 from __future__ import annotations
 

@@ -64,7 +64,7 @@ class Side:
 
     @property
     def cluster_id(self) -> int:
-        """0 if unknown."""
+        """The side's cluster ID; 0 if unknown."""
         return max(each.cluster_id for each in self.accounts)
 
     @property
@@ -95,8 +95,8 @@ def find(accounts: Sequence[Account]) -> tuple[Side, ...]:
 def _group_accounts(accounts: Sequence[Account]) -> list[Side]:
     """Group the accounts of members that agree on their cluster.
 
-    An account without a member ID is used only if it shows a cluster ID that no account with an ID
-    has.
+    An account without a member ID is skipped, unless it shows a cluster ID that the accounts with
+    member IDs do not show.
     """
     known = {0, *(each.cluster_id for each in accounts if each.id)}
     groups: list[list[Account]] = []
@@ -126,7 +126,8 @@ def _differ(one: int, other: int) -> bool:
 def _are_rivals(one: Side, other: Side, accounts: Sequence[Account]) -> bool:
     if _differ(one.cluster_id, other.cluster_id):
         return True
-    # Restores with etcdutl's defaults give each machine a cluster of one, all with the same IDs.
+    # Restores with etcdutl's defaults give each machine a cluster of one member, all with the same
+    # IDs. Such sides are rivals although their IDs match.
     if all(side.voters == {side.accounts[0].id} for side in (one, other)):
         return True
     first, second = (_possible_votes(side, accounts) for side in (one, other))

@@ -148,8 +148,8 @@ def survey_fault(survey: Survey, version: str = "") -> str:
     """Return why the members cannot change their version (to `version`, if given), or "".
 
     A change begins only if all voters answer. Once the change is half done, a voter that does not
-    answer is no fault here, and the health gate decides instead. That is safe, because the cluster
-    keeps its version until that voter has changed too.
+    answer is no fault here, and the health check before each restart (`gate`) decides instead. That
+    is safe, because the cluster keeps its version until that voter has changed too.
     """
     if survey.error:
         return survey.error

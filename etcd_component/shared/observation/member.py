@@ -1,4 +1,4 @@
-"""A member as it was observed, by a node or by the status. All rules about members take this."""
+"""A member as a node or `etcd-cluster status` has observed it: the input of rules on members."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class ObservedMember:
 
     # From `/health` or `/readyz`.
     healthy: bool = False
-    """Whether it reads through a quorum. NOSPACE does not count."""
+    """Whether the member can serve a quorum read. NOSPACE does not make it unhealthy."""
     reason: str = ""
     """Why it is unhealthy."""
 
@@ -63,7 +63,7 @@ class ObservedMember:
     is_leader: bool = False
     has_leader: bool = False
     index: int = 0
-    """The index of the last committed Raft entry that it knows."""
+    """The index of the last Raft entry that the member knows to be committed."""
     applied: int = 0
     """Index of the last Raft entry that it has applied."""
     size: int = 0

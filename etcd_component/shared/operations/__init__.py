@@ -1,1 +1,1 @@
-"""Which operation may run while another one is under way, or the cluster is in trouble."""
+"""The rules for which operation may run while another is half done, or the cluster has a fault."""

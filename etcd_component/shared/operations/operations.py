@@ -1,4 +1,7 @@
-"""The terms of the table: the operations that are requested or under way, and the troubles."""
+"""The operations on a cluster, and its faults (troubles).
+
+The table of rules in `table_rows` uses them to say which operation may run in which situation.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +49,7 @@ class Operation(Enum):
     """`pulumi up` after undoing the edit that began the operation under way."""
 
     CLAIM = "claim"
-    """The first step of an instance on its machine, with the preflight."""
+    """An instance's first step on its machine: the preflight, and reserving it for the stack."""
     PORT_CHANGE = "port-change"
     """A change of the peer port."""
     REMOVE_ACCESS = "remove-access"
@@ -117,7 +120,10 @@ DETAILS = (
     Operation.DEFRAG_BY_RESTART,
     Operation.MIGRATION,
 )
-"""Parts of an update or a command that have rules of their own. The status never names them."""
+"""Parts of an update or a command that have rules of their own.
+
+`etcd-cluster status` never names them.
+"""
 
 RECOVERIES = (Operation.RAISE_QUOTA, Operation.REMOVE_LOST)
 """The edits that make a cluster accept writes again, or tolerate a voter's failure again."""
@@ -181,7 +187,10 @@ def quorum_troubles(voters: int, healthy: int) -> frozenset[Trouble]:
 
 @dataclass(frozen=True)
 class Situation:
-    """A cluster as the state, its nodes or its members show it. What is not seen is left out."""
+    """What is known of a cluster from the state, its nodes or its members.
+
+    Operations and troubles that the caller cannot observe are left out.
+    """
 
     under_way: frozenset[Operation] = frozenset()
     troubles: frozenset[Trouble] = frozenset()

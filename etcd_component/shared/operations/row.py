@@ -1,4 +1,4 @@
-"""What a row of the table consists of."""
+"""The type of a row in `table_rows`. Each row is a rule on when an operation may run."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ class Outcome(Enum):
 
     GO_ON = "go on"
     TAKE_BACK = "take that back"
-    """The request goes on, and undoes what is under way."""
+    """The requested operation runs, and undoes the half-done operation."""
     FINISH_FIRST = "finish that first"
     """The request is refused until what is under way has finished."""
     REFUSE = "refuse"
 
 
 class OperationStage(Enum):
-    """When a row applies: how far the conflicting operation in its `when` must have got."""
+    """How far the operations in a row's `when` must have got for the row to apply."""
 
     PRESENT = "it is half done, or it is a trouble"
     IRREVERSIBLE = "it is half done, and cannot be taken back"
@@ -35,7 +35,10 @@ class OperationStage(Enum):
 
 @dataclass(frozen=True)
 class TableRow:
-    """A decision on the operations in `asked` while all of `when` are in one of the `stages`."""
+    """A rule for the operations in `asked`.
+
+    It applies while all of `when` are in one of the `stages`.
+    """
 
     name: str
     """The name that refusals print. Write it out in full, so that a search finds it."""
@@ -49,7 +52,7 @@ class TableRow:
     reason: str = ""
     """The situation in words, to follow "while". For BEGINNING, `table` supplies the words."""
     ways: tuple[Remedy, ...] = ()
-    """Alternative remedies. A decision names those that the table admits."""
+    """Alternative remedies. A decision names only those that no other row refuses."""
     stages: tuple[OperationStage, ...] = (OperationStage.PRESENT,)
     unless: tuple[Operation, ...] = ()
     """Operations that fix the trouble. The row does not apply to an update that includes one."""
@@ -59,7 +62,7 @@ class TableRow:
     They are listed only so that no remedy advises them.
     """
     clause: str = ""
-    """What follows "cannot ..." in a refusal, if that is not "while" and the reason."""
+    """The words after "cannot ..." in a refusal; if empty, "while" and `reason` are used."""
     note: str = ""
     """Words to append to the remedy that `table` builds for the stage BEGINNING."""
 

@@ -1,8 +1,8 @@
-"""The one table that decides on an operation, given what is under way and the troubles.
+"""The decision whether an operation may run, given the half-done operations and the faults.
 
-The plan, the preview, the status and the agent all consult it, each with what it can see. A
-decision names only remedies that the table admits in the same situation, so advice cannot go in a
-circle.
+The rules are the table in `table_rows`. The plan, the preview, the status and the agent all consult
+it, each with what it can see. A decision names only remedies that the table allows in the same
+situation, so advice cannot go in a circle.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ class OperationDecision:
     rule: str = ""
     """The name of the row that has decided."""
     clause: str = ""
-    """What follows "cannot ..." in a refusal, if that is not "while" and the reason."""
+    """The words after "cannot ..." in a refusal; if empty, "while" and `reason` are used."""
 
     @property
     def remedy(self) -> Remedy:
@@ -66,7 +66,7 @@ class OperationDecision:
         return self.outcome in {Outcome.FINISH_FIRST, Outcome.REFUSE}
 
     def append_rule(self, message: _Message) -> _Message:
-        """Append `[rule: NAME]` to a refusal or to its last part. The name is also the code."""
+        """Append `[rule: NAME]` to a refusal. NAME also becomes the code of the added text."""
         return message + codes.Coded(self.rule, " [rule: {rule}]", rule=self.rule)
 
     def finding(self, denial: str) -> MachineFinding:
@@ -92,20 +92,20 @@ def decide(
 
 
 def decide_in_trouble(asked: Operation, troubles: Collection[Trouble]) -> OperationDecision:
-    """Decide for a check that sees troubles, but not the operations under way."""
+    """Decide on `asked` for a caller that knows the faults, but not the half-done operations."""
     return decide(Situation(troubles=frozenset(troubles)), asked)
 
 
 def decide_during(
     half_done: Operation, asked: Operation, *, is_irreversible: bool = False
 ) -> OperationDecision:
-    """Decide for a check that has found one operation half done, and sees nothing else."""
+    """Decide on `asked` for a caller that knows only that one operation is half done."""
     found = frozenset({half_done})
     return decide(Situation(found, irreversible=found if is_irreversible else frozenset()), asked)
 
 
 def decide_in_one_update(asked: Operation, other: Operation) -> OperationDecision:
-    """Decide for a check that has found that one update begins both operations."""
+    """Decide on `asked` if the same update also begins the operation `other`."""
     return decide(Situation(), asked, (other,))
 
 

@@ -1,8 +1,10 @@
-"""The rows that `table` reads: which operations must wait for another one, or for a recovery.
+"""The rules that `table` reads: which operations must wait for another, or for a fault's fix.
 
-The first row that applies decides, and an operation that no row names goes on.
+The first row that applies decides, and an operation that no row names may run.
 docs/reference/half-done.md is generated from these rows. tests/unit/table requires that each
 operation which a row refuses is really refused somewhere.
+
+A *hand-back* returns an adopted cluster to the tool that ran it before (the former tool).
 """
 
 from __future__ import annotations
@@ -282,7 +284,7 @@ _UNDER_WAY = (
         (remedy.REPEAT_LATER,),
         stages=(OperationStage.IRREVERSIBLE,),
     ),
-    # The revert would delete the only record of the new password.
+    # Reverting the edit would delete the only record of root's new password.
     TableRow(
         "revert-of-new-password",
         (Op.PASSWORD_ROTATION,),

@@ -1,4 +1,4 @@
-"""Whether a command may run."""
+"""The verdicts on whether a command of the agent may run."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`etcd_accept_demotion` names the scopes that may lose their primary in an update."""
+"""Matching of `etcd_accept_demotion`, which names the scopes that may lose their primary."""
 
 from __future__ import annotations
 

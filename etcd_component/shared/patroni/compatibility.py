@@ -63,7 +63,10 @@ class Times(NamedTuple):
 
     @property
     def tolerated_outage(self) -> int:
-        """The `retry_timeout` in effect. Patroni shortens it if it does not fit into `ttl`."""
+        """The seconds without etcd that a primary survives: the `retry_timeout` in effect.
+
+        Patroni shortens that timeout if it does not fit into `ttl`.
+        """
         return min(self.retry_timeout, (self.ttl - 1) // 2)
 
     @property
@@ -79,7 +82,10 @@ def election_seconds(election_timeout: int, round_trip: float = 0) -> int:
 
 
 def times_to_outlast(outage: int, times: Times) -> Times | None:
-    """Return times with which a primary survives `outage` seconds; None if it does already."""
+    """Return timeouts with which a primary survives `outage` seconds without etcd.
+
+    Return None if `times` are long enough already.
+    """
     if outage < times.tolerated_outage:
         return None
     retry = max(math.ceil(outage * _MARGIN), times.retry_timeout)

@@ -1,4 +1,4 @@
-"""The rules that tell Patroni's keys from those of other programs, which may have the same names.
+"""The rules that tell Patroni's keys from other programs' keys of the same names.
 
 Source: `patroni/dcs/__init__.py`.
 """

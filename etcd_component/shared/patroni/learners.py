@@ -1,6 +1,7 @@
-"""The rule for which learners endanger Patroni, and its words for the status and for updates.
+"""The rule for which learners endanger Patroni, and the messages about them.
 
-`etcd_api.hidden_urls` explains the danger, and how the stack's own learners avoid it.
+A Patroni that connects to such a learner cannot log in, and tries no other member.
+`etcd_api.hidden_urls` explains how the stack's own learners hide their URLs from Patroni.
 """
 
 from __future__ import annotations
@@ -37,6 +38,6 @@ def can_be_picked(member: ObservedMember) -> bool:
 
 
 def advise_on_unmanaged(member: ObservedMember) -> Remedy:
-    """Return the advice for a learner that the stack lacks, and so cannot hide."""
+    """Return the advice for a learner that the stack does not manage, and so cannot hide."""
     advice = f"the learner is unmanaged: run `etcdctl member remove {member.id:x}` on a voter"
     return by_hand(Action.OTHER, advice)

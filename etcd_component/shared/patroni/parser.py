@@ -36,7 +36,10 @@ def parse_scopes(
 
 
 def parse_positive(value: object, default: int) -> int:
-    """Return a number of up to six digits, which may be written as a text, or else the default."""
+    """Return `value` as a positive number of up to six digits, or else `default`.
+
+    `value` may be a number or a string.
+    """
     return int(_text_if_matching("[1-9][0-9]{0,5}", value) or default)
 
 

@@ -1,4 +1,7 @@
-"""The reader of all scopes of a running cluster, for the agent, the status and the review."""
+"""The reader of all Patroni scopes in a running cluster.
+
+The agent, the status and the checks before an update use it.
+"""
 
 from __future__ import annotations
 
@@ -22,8 +25,8 @@ def read(
     """Read the scopes in any namespace. An ApiError becomes the reading's `error`.
 
     `hints` are prefixes below which scopes are expected. With `leases`, also query the age of each
-    leader's lease, and of all leases in a scope whose leader is missing or silent. Without a quorum
-    the reading is stale.
+    leader's lease, and of all leases in a scope whose leader is missing or has missed a renewal.
+    Without a quorum, the member answers from its own data, and the reading `is_stale`.
     """
     try:
         return _read(call, hints, leases=leases and has_quorum, is_stale=not has_quorum)
@@ -64,7 +67,7 @@ def _with_lease_ages(scope: Scope, answers: Mapping[int, Mapping[str, Any]]) -> 
     def aged(server: Server) -> Server:
         if (answer := answers.get(server.lease)) is None:
             return server
-        # A lease that has just expired has the TTL -1, and no granted one.
+        # For a lease that has just expired, etcd answers with the TTL -1 and without `grantedTTL`.
         age = int(answer.get("grantedTTL", scope.ttl)) - int(answer.get("TTL", 0))
         return replace(server, lease_age=age)
 

@@ -15,7 +15,8 @@ if TYPE_CHECKING:
 def find_renewed_members(earlier: ScopesReading, later: ScopesReading, prefix: str) -> set[str]:
     """Return the members of a scope that have certainly renewed or written since `earlier`.
 
-    Lease ages prove nothing across Raft terms, so start again from `later` if its term differs.
+    Lease ages prove nothing across Raft terms. If the terms differ, the caller should therefore
+    compare its next reading with `later`.
     """
     before, after = earlier.scope(prefix), later.scope(prefix)
     if not (before and after) or earlier.is_stale or later.is_stale:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 V2, V3 = "v2", "v3"
 _LONGEST_PREFIX = 60
 _LATE_SECONDS = 3
-"""A cycle of Patroni may be this late, including the second that etcd rounds off."""
+"""The seconds by which a cycle of Patroni may be late, including one for etcd's rounding."""
 
 
 @dataclass(frozen=True)
@@ -92,14 +92,15 @@ class Scope:
 
     @property
     def is_live(self) -> bool:
-        """Whether any member has a key and is not known to be silent."""
+        """Whether any member has a key and is not known to have missed a lease renewal."""
         return not all(map(self.is_silent, self.servers))
 
     @property
     def unpaused(self) -> list[str]:
         """The names of the members that are not paused and may still act.
 
-        A silent member is skipped unless it is the leader, which would demote its primary.
+        A member that has missed a lease renewal is skipped, unless it is the leader: a leader that
+        cannot renew would demote its primary.
         """
         acting = (s for s in self.servers if s.name == self.leader or not self.is_silent(s))
         return [each.name for each in acting if not each.is_paused]
@@ -155,7 +156,7 @@ class ScopesReading:
 
     @property
     def doubt(self) -> str:
-        """Why the cluster may have other scopes than these now; empty if it cannot."""
+        """Why `scopes` may be incomplete or outdated; empty if the reading is reliable."""
         if self.error or self.is_stale:
             return self.error or "etcd has no quorum"
         if not self.skipped:
@@ -169,7 +170,7 @@ class ScopesReading:
 
 
 def slot_name(member: str) -> str:
-    """Return the name of a member's replication slot. Patroni's key `status` lists only those."""
+    """Return the name of a member's replication slot, by which the key `status` lists members."""
     plain = re.sub("[-.]", "_", member.lower())
     return re.sub("[^a-z0-9_]", lambda match: f"u{ord(match[0]):04d}", plain)[:63]
 

@@ -1,9 +1,9 @@
 """The search for Patroni's keys among those of other programs.
 
 etcd cannot search by the end of a key, and reads the value of each key that it lists. To bound that
-load, the search skips crowded folders once it has listed `_ALWAYS_LISTED` keys, and skips the
-folder of Kubernetes at once. It reports each skip. A scope in a skipped folder may still be found
-by a hint, or by the lease of a member.
+load, the search skips folders with many foreign keys once it has listed `_ALWAYS_LISTED` keys, and
+skips the folder of Kubernetes at once. It reports each skip. A scope in a skipped folder may still
+be found by a prefix that the caller expects (a hint), or by the lease of a member.
 
 The search sends no transaction, because etcd may refuse transactions when its database is full.
 """
@@ -39,7 +39,10 @@ _DEFAULT_NAMESPACE = b"/service/"
 
 
 def all_keys(call: Call) -> dict[str, str]:
-    """List every key. Only those that may be Patroni's have their values. Raises ApiError."""
+    """Return all keys with their values. Raises ApiError.
+
+    Values are fetched only for the keys that may be Patroni's; the others map to "".
+    """
     search = Search(call)
     names = [_key(entry) for entry in search.entries(b"\0", NO_END, keys_only=True)]
     search.fetch(names)

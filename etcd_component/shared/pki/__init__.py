@@ -1,4 +1,4 @@
 """Certificates: reading them, and whether they may serve as logins.
 
-`plan/pki/__init__.py` lists the steps of a CA rotation, and the way back from each.
+`plan/pki/__init__.py` lists the steps of a CA rotation, and how to undo each.
 """

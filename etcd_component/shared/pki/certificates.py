@@ -47,9 +47,9 @@ class Certificate:
     key: bytes
     begin: int
     end: int
-    """Seconds since 1970, like `begin`."""
+    """The end of the validity. `begin` and `end` are in seconds since 1970."""
     key_id: bytes
-    """Empty without that extension, like `issuer_key_id`."""
+    """The subject key identifier. It and `issuer_key_id` are empty without their extensions."""
     issuer_key_id: bytes
     names: tuple[str, ...]
     """Its DNS names and IP addresses."""
@@ -59,7 +59,8 @@ class Certificate:
     def may_have_signed(self, other: Certificate) -> bool:
         """Return whether this CA's name and key ID match the issuer of `other`.
 
-        The name alone is not enough: a generated CA has the same name as the CA of a lost state.
+        The name alone is not enough: after a stack's state is lost, its newly generated CA has the
+        same name as the previous one.
         """
         key_ids = {self.key_id, other.issuer_key_id} - {b""}
         return self.subject == other.issuer and len(key_ids) <= 1
@@ -117,7 +118,8 @@ def has_postdated_issuer(pem: str, bundle: str, now: float) -> bool:
 def issuer_end(pem: str, bundle: str) -> int | None:
     """Return when the CA that signed a certificate expires, or None if the bundle lacks it.
 
-    CAs above it do not count, because etcd takes each certificate of its bundle as a root.
+    The CAs further up the chain do not count, because etcd takes each certificate of its bundle as
+    a root.
     """
     return max((ca.end for ca in _issuers(pem, bundle)), default=None)
 
@@ -210,7 +212,8 @@ def revoked_serials(crl: bytes) -> tuple[str, ...]:
 def without_serials(crl: bytes, serials: Collection[str], present: bytes) -> bytes:
     """Return a CRL in DER without `serials`, except those that the `present` CRL has revoked.
 
-    That invalidates the signature. etcd does not check it, and a node has no key to sign with.
+    The change invalidates the CRL's signature, and a node has no key to sign it again. That is
+    harmless, because etcd does not check the signature.
     """
     if not serials:
         return crl
@@ -264,7 +267,7 @@ def _elements(der: bytes) -> list[tuple[int, bytes]]:
 
 
 def _encode(*elements: tuple[int, bytes]) -> bytes:
-    """Undo `_elements`."""
+    """Encode pairs of tag and content as consecutive DER elements."""
     parts = []
     for tag, content in elements:
         size = len(content)

@@ -1,1 +1,1 @@
-"""What the two programs tell each other: the input of steps, their results, a node's facts."""
+"""The data that the Pulumi program and the machines exchange: inputs, results and reports."""

@@ -1,4 +1,7 @@
-"""The modes and the answers of the commands `renewals` and `handshakes`."""
+"""The modes and the answers of the agent's commands `renewals` and `handshakes`.
+
+Those commands watch whether clients, such as Patroni, can still use a member.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +22,7 @@ That makes Patroni try the other members.
 
 @dataclass(frozen=True)
 class Renewals:
-    """What a member saw while it watched Patroni's scopes for a while."""
+    """What a member saw while it watched Patroni's leaders renew their leases."""
 
     reading: ScopesReading
     renewing: tuple[str, ...] = ()

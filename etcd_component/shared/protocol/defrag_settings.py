@@ -34,8 +34,8 @@ class DefragSettings:
     by_restart: bool = False
     """Whether to restart the member for a defragmentation.
 
-    That is for clients such as Kubernetes, which keep sending requests to a member that is paused
-    by one.
+    Clients such as Kubernetes need that: they keep sending requests to a member that an online
+    defragmentation has paused.
     """
 
     @classmethod

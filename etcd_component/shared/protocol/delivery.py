@@ -1,4 +1,9 @@
-"""What a client's server is asked for, and what it reports. No report has a secret."""
+"""The request to a machine that runs a client of etcd, and that machine's report.
+
+Such a machine, for example a database server, is called a *server* here. A *delivery* writes the
+client's files there. The *guest* is the program that does the work on the server, and a *visit* is
+one run of the guest over SSH. No report contains a secret.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +20,7 @@ WRITE: Final = "write"
 RELOAD: Final = "reload"
 """Like WRITE, and then make the programs use the new files.
 
-A Patroni is reloaded if its configuration has the requested login, but it lacks `has_loaded_login`.
+A Patroni is reloaded if its configuration has the requested login, but `has_loaded_login` is false.
 Another program is restarted if it `needs_restart` and the client asks for restarts.
 """
 
@@ -70,7 +75,7 @@ class DeliveryRequest:
 
 @dataclass(frozen=True)
 class StoredLogin:
-    """How the members answered the login in the configuration of a running Patroni."""
+    """The result of trying, at etcd, the login in the configuration of a running Patroni."""
 
     member: str
     """The Patroni's `member_key`."""
@@ -80,7 +85,7 @@ class StoredLogin:
     is_rejected: bool = False
     """Whether the login, its certificate or its key is at fault, and not the network."""
     renamed_to: str = ""
-    """The new `member_key`, if its files changed the namespace, scope or name after its start."""
+    """The new `member_key`, if Patroni's namespace, scope or name was edited since its start."""
 
 
 @dataclass(frozen=True)
@@ -158,7 +163,7 @@ class ClientProgram:
     problem: str = ""
     """Why a delivery cannot give it the requested settings, with the fix."""
     is_foreign: bool = False
-    """Whether it has another scope or DCS, and is left alone; `problem` says which."""
+    """Whether the program uses another scope or DCS, and so is left alone; see `problem`."""
     overrides: tuple[str, ...] = ()
     """The variables, flags and files whose values override the delivered ones."""
     keeps_login: bool = False
@@ -197,13 +202,16 @@ class DeliveryReport:
     error: str = ""
     """Why the request was not carried out in full, with the fix."""
     has_answered: bool = True
-    """If false, nothing but `error` is known."""
+    """Whether the server has answered. If not, only `error` is known."""
     directory: str = ""
-    """Empty if `error` kept the guest from inspecting the server; the rest is then unknown."""
+    """The client's directory on the server.
+
+    Empty if `error` kept the guest from inspecting the server; the other fields are then unknown.
+    """
     settings: FoundSettings = FoundSettings()
     """What the files in that directory say."""
     programs: tuple[ClientProgram, ...] = ()
-    """Empty if none is installed. A client may have several Patronis on one server."""
+    """The client's installed programs. A client may have several Patronis on one server."""
     outdated: tuple[str, ...] = ()
     """The paths that WRITE would change."""
     written: tuple[str, ...] = ()
@@ -216,7 +224,9 @@ class DeliveryReport:
     They describe the state before the visit, and are reported despite an `error`.
     """
     probes: tuple[Probe, ...] = ()
-    """One for each Patroni or vip-manager of the client, or else one for the delivered files.
-    Empty if the request has no `probed_endpoints`, or the guest could not look."""
+    """The connection tests: one for each Patroni or vip-manager, else one for the delivered files.
+
+    Empty if the request has no `probed_endpoints`, or the guest could not inspect the server.
+    """
     is_cut_short: bool = False
     """Whether `error` has ended work that had begun, so that `written` may be incomplete."""

@@ -1,4 +1,4 @@
-"""The answer of the command `endpoint`."""
+"""The answer of the agent's command `endpoint`."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class Endpoint:
-    """The state of a member's client URL. The defaults describe one that no client knows yet."""
+    """The state of a member's client URL. The defaults describe a URL that no client knows yet."""
 
     age: int = 0
     """A lower bound on the seconds for which the cluster has listed the URL.

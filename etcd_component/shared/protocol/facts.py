@@ -85,16 +85,19 @@ class HiddenData:
 
 @dataclass(frozen=True)
 class Facts:
-    """An instance on its node. All fields after `stage` are empty if that is `none`."""
+    """An instance on its node. If `stage` is `none`, the fields after it keep their defaults."""
 
     owner: str
-    """The stack that claimed the node; empty if none did."""
+    """The ID of the stack that the node belongs to; empty if there is none."""
     program: str
     """SHA-256 of the installed agent; empty if it is missing."""
     stage: str
-    """none, not-joined, joining, joined or lost."""
+    """The state of the membership: none, not-joined, joining, joined or lost."""
     data: str = ""
-    """whole, part or none; empty if the data directory is unknown."""
+    """How much of a member's data is on the disk: whole, part or none.
+
+    Empty if the data directory is unknown.
+    """
     missing_mount: str = ""
     """The mount point of a disk that the instance needs, and that is not mounted."""
     file_system: str = ""
@@ -157,9 +160,9 @@ class Facts:
     adoption: str = ""
     """The stage of its adoption; empty if it was not adopted."""
     harmful_changes: tuple[str, ...] = ()
-    """The harmful changes that its former tool has made since the adoption.
+    """The harmful changes that the tool which ran the member before its adoption has made since.
 
-    A repair undoes them.
+    Raising `etcd_repair` undoes them.
     """
     harmless_changes: tuple[str, ...] = ()
     writes_only_here: str = ""
@@ -167,7 +170,7 @@ class Facts:
     disks: tuple[Disk, ...] = ()
     """The disk of its data, and the other local disks that hold its backups."""
     dependents: tuple[Dependent, ...] = ()
-    """The units that depend on its unit, or on that of its former tool."""
+    """The units that depend on the member's unit, or on the unit that ran it before an adoption."""
     unmounted: tuple[Missing, ...] = ()
     """One entry with the details of `missing_mount`, if that is set. Release 0.4 omits it."""
     hidden_data: tuple[HiddenData, ...] = ()
@@ -190,7 +193,7 @@ class Facts:
     ssh_limit: str = ""
     """The warning about a firewall that limits the rate of SSH connections; empty without one."""
     hold: Hold = Hold()  # noqa: RUF009 - it is frozen
-    """The logins and certificates that the member keeps valid for credential rotations."""
+    """The retired logins and certificates that stay valid until clients use the new ones."""
 
     @property
     def missing_disk(self) -> "Missing | None":

@@ -13,7 +13,10 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 VERSION = 1
-"""Increase it when a field is renamed, changes its meaning, or is added to existing results."""
+"""The version of the result's format.
+
+Increase it when a field is renamed, changes its meaning, or is added to existing results.
+"""
 NOSPACE_ENDED = 'result v1: {"event": "nospace-ended"}'
 """The line that a step prints after it has disarmed NOSPACE.
 
@@ -56,7 +59,7 @@ class Result:
     prunes: tuple[str, ...] = ()
 
     agent: str = ""
-    """SHA-256 of the program that `claim` installed."""
+    """The SHA-256 of the agent that the step `claim` has installed on the node."""
     member: Literal["", "waiting", "running", "joined"] = ""
     """The member's state after `join`.
 
@@ -68,13 +71,13 @@ class Result:
     new_leader: str = ""
     """The member that took over before the restart."""
     all_run_version: bool = False
-    """Whether this rollout completed a change of the minor version."""
+    """Whether this step's restart completed a change of the minor version."""
     serves: str = ""
     """The source of the data that a restore has brought back, in words for a message."""
     kept_data: bool = False
     """Whether a restore has set former data aside."""
     kept_certificate: str = ""
-    """PEM of the certificate that `tls` has kept."""
+    """The existing certificate that the step `tls` has kept, as PEM."""
     run: str = ""
     """A random value that makes each run's output unique.
 

@@ -1,4 +1,7 @@
-"""A member in the output of `etcd-node space`. Earlier releases fail on any other field."""
+"""The format of a member in the output of `etcd-node space`.
+
+Do not add fields: earlier releases fail on a field that they do not know.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What can be restored: its sources, their database files, and whether they fit.
+"""The sources of a restore, their database files, and whether they fit the quota.
 
-`agent/restore/__init__.py` lists the steps of a restore, and the way back from each.
+`agent/restore/__init__.py` lists the steps of a restore, and how to undo each.
 """

@@ -1,7 +1,8 @@
-"""Reading a snapshot or a member's `db` file without etcd, which locks it or crashes on damage.
+"""A reader of snapshots and of a member's `db` file.
 
-Both are bbolt files: two meta pages, of which the newer names the root of a B+ tree of buckets. A
-snapshot also ends with the SHA-256 of all bytes before.
+It does not use etcd, which would lock the file, or crash if it is damaged. Both kinds are bbolt
+files: two meta pages, of which the newer names the root of a B+ tree of buckets. A snapshot also
+ends with the SHA-256 of all bytes before.
 """
 
 from __future__ import annotations
@@ -21,13 +22,13 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 _PAGE = struct.Struct("<8xHH4x")
-"""Flags, and the number of elements."""
+"""The header of a page: its flags, and the number of its elements."""
 _META = struct.Struct("<I4xI4xQ16xQQ")
-"""Magic number, page size, root page, number of pages, transaction."""
+"""A meta page: magic number, page size, root page, number of pages, transaction ID."""
 _BRANCH = struct.Struct("<8xQ")
-"""The child page."""
+"""An element of a branch page: the number of its child page."""
 _LEAF = struct.Struct("<4xIII")
-"""Distance to the key, its length, and the length of the value that follows it."""
+"""An element of a leaf page: the distance to its key, and the lengths of key and value."""
 _BUCKET = struct.Struct("<Q8x")
 """The root page of a bucket; 0 for an inline bucket, whose only page follows directly."""
 _NUMBER = struct.Struct(">Q")
@@ -40,7 +41,7 @@ _SECTOR, _DIGEST = 512, 32
 _CHUNK = 1 << 20
 _COPY_ATTEMPTS = 5
 _VALUE = 5
-"""The field number of the value in a revision."""
+"""The protobuf field number of a key's value in a stored revision."""
 
 
 class Damaged(Exception):
@@ -94,7 +95,7 @@ def check(file: Path) -> Database:
 
 
 def read_values(file: Path, bucket: bytes) -> list[bytes]:
-    """Return all values of a small bucket. The member may run. Raises Damaged, OSError."""
+    """Return all values of a small bucket, even while etcd runs. Raises Damaged, OSError."""
     for _ in range(_COPY_ATTEMPTS):
         before = read(file).transaction
         # Read without a buffer, which could hold pages of an earlier transaction.
@@ -128,7 +129,8 @@ def find_keys(file: Path, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
 def copy_as_snapshot(file: Path, snapshot: Path) -> None:
     """Copy a member's `db` file, and add the checksum. Raises Damaged, OSError.
 
-    The member may run: a copy is consistent if no transaction was committed meanwhile.
+    The member may be running. The copy is repeated if a transaction was committed meanwhile,
+    because it could then be inconsistent.
     """
     for _ in range(_COPY_ATTEMPTS):
         before = read(file)

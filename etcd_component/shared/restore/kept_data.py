@@ -1,4 +1,4 @@
-"""The names of data that a restore, a rejoin or a removal has kept on a node."""
+"""The names of the copies of old data that a restore, a rejoin or a removal keeps on a node."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def is_kept_name(text: str) -> bool:
 
 
 def is_named_like_ours(name: str) -> bool:
-    """Return whether the agent gives such a name to a copy."""
+    """Return whether `name` has the exact form of the copies that the agent makes."""
     return bool(_OWN_NAME.fullmatch(name))
 
 

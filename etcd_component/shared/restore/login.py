@@ -1,4 +1,4 @@
-"""A user that restored data must accept from its first moment."""
+"""A login that must work as soon as a restored cluster starts."""
 
 from __future__ import annotations
 

@@ -85,9 +85,9 @@ def prefixes_in(database: Path) -> set[str]:
 
 
 def find_scopes(values: Mapping[str, str]) -> dict[str, dict[str, str]]:
-    """Return the scopes, and what may be the remains of one.
+    """Return the keys of each scope by prefix, including what may only be a scope's remains.
 
-    Only `select_proven` ones may be changed.
+    A restore may change only the scopes that `select_proven` picks from these.
     """
     return {
         prefix: keys

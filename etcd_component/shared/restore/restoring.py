@@ -17,16 +17,16 @@ exactly.
 _PER_SECOND = 100_000
 """The revisions that `first_revision` counts for each second: more than a cluster can write."""
 _MARGIN = 1_000_000
-"""The revisions that the former cluster may still write until it stops."""
+"""The revisions that the replaced cluster may still write before it stops."""
 _BLIND_MARGIN = 1_000_000_000
 
 
 def first_revision(now: int, highest_seen: int) -> int:
     """Return the revision and Raft index for restored data, above any that the cluster had.
 
-    The former members and the state may be gone, so the number is derived from the clock (`now`, in
-    seconds since 1970), at a rate that no cluster overtakes. `highest_seen` covers a clock that is
-    or was wrong.
+    The previous members and the state may be gone, so the number is derived from the clock (`now`,
+    in seconds since 1970), and grows faster than any cluster can write. In case a clock is or was
+    wrong, the result also exceeds `highest_seen`, the highest number that is known.
     """
     by_clock = (now - _EPOCH) * _PER_SECOND
     if highest_seen >= by_clock:

@@ -1,4 +1,4 @@
-"""What a restore can start from, as the nodes list it and the program chooses it."""
+"""The sources of a restore. The nodes list them, and the Pulumi program chooses one."""
 
 from __future__ import annotations
 

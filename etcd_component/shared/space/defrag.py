@@ -1,4 +1,8 @@
-"""Whether a member needs a defragmentation, when it may start, and when NOSPACE is disarmed."""
+"""Whether a member needs a defragmentation, when it may start, and when NOSPACE is disarmed.
+
+*The timer* is the systemd timer on each node that defragments its member by the rule in
+`etcd_defrag`.
+"""
 
 from __future__ import annotations
 
@@ -26,9 +30,9 @@ The timer then defragments it even if the thresholds of the rule are not reached
 _WORTH_PERCENT = 5
 """The share of the quota that a defragmentation near the quota must be able to reclaim."""
 _ROLLOUT = 15 * MINUTE
-"""The seconds after which a pending restart is taken for the remains of a failed update.
+"""The seconds after which the timer stops waiting for a pending restart.
 
-The timer then stops waiting for that restart.
+It then assumes that the update which was to restart the member has failed.
 """
 
 
@@ -65,7 +69,7 @@ class Attempt:
     """How many attempts in a row have failed, or reclaimed little."""
 
     def holds_back(self, now: float) -> bool:
-        """Return whether the next attempt must wait because of futile ones.
+        """Return whether the next attempt must wait, because the last ones were `futile`.
 
         The wait is 4 minutes after the first, and four times as long after each further one, up to
         a day.
@@ -172,8 +176,8 @@ def lets_followers_go_first(
 ) -> bool:
     """Return whether a leader skips this run, so that its followers are defragmented first.
 
-    `waited` counts the runs that it has skipped. It skips at most two, because a follower may be
-    unable to take its turn.
+    `waited` counts the runs that the leader has skipped. It skips at most two, because a follower's
+    defragmentation may never happen.
     """
     followers = _followers(members)
     is_patient = situation.own.is_leader and not situation.has_alarm and waited < 2  # noqa: PLR2004
@@ -200,7 +204,7 @@ def is_updating(update: Update, quiet: float, *, has_alarm: bool) -> bool:
     """Return whether the timer must wait for an update.
 
     The timer waits for `quiet` seconds after the last change of files or start of a member. Under
-    NOSPACE it waits only for a change of the quota, because nothing else is rolled out then.
+    NOSPACE it waits only if the quota is changing, because no other change restarts members then.
     """
     if has_alarm and not update.changes_quota:
         return False
@@ -209,7 +213,7 @@ def is_updating(update: Update, quiet: float, *, has_alarm: bool) -> bool:
 
 
 def describe_busy_member(members: Iterable[ObservedMember]) -> str:
-    """Return what a defragmentation must wait for, or "" if nothing."""
+    """Describe a member's activity that a defragmentation must wait for; "" if there is none."""
     for member in members:
         if member.is_defragmenting:
             return Coded("defrag-in-progress", "{name} is being defragmented", name=member.name)
@@ -257,8 +261,9 @@ def choose_successor(
 ) -> ObservedMember | None:
     """Return the follower that should take over the leadership, or None.
 
-    Followers among the gate's `candidates` (IDs) come first. The smallest file wins, because that
-    member is the least likely to have to transfer the leadership again.
+    Followers whose IDs are in `candidates` come first; see `gate.Pass.candidates`. Among them the
+    smallest file wins, because that member is the least likely to need a defragmentation, and so
+    another transfer.
     """
     followers = _followers(members)
     return min(followers, key=lambda each: (each.id not in candidates, each.size), default=None)

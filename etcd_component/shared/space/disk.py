@@ -45,7 +45,7 @@ class Footprint:
 
 @dataclass(frozen=True)
 class DiskUse:
-    """Files of ours on a disk."""
+    """The space that one kind of this package's files takes on a disk."""
 
     kind: str
     """Words for people, such as `backups`."""
@@ -118,9 +118,9 @@ class Disk:
     def reserve(self) -> int:
         """The free space that backups must leave to members and to other programs.
 
-        The members' possible growth would take all of a small disk, because the default quota alone
-        is as large as many disks. So backups may always use a quarter of the space that is free or
-        holds backups, unless the `floor_bytes` needs that space.
+        Reserving all of the members' possible growth would leave nothing on a small disk, because
+        the default quota alone is as large as many disks. So backups may always use a quarter of
+        the space that is free or holds backups, as long as `floor_bytes` stay free.
         """
         shared = self.free + sum(use.size for use in self.uses if use.kind == BACKUPS)
         return max(

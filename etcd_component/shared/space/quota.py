@@ -1,4 +1,4 @@
-"""Whether a database fits into a quota, for every way of starting it with one. Sizes in bytes.
+"""Whether a database fits into the quota that a member would start with. Sizes are in bytes.
 
 One member over its quota raises NOSPACE, and the whole cluster refuses writes.
 """

@@ -1,4 +1,4 @@
-"""JSON that another program has written."""
+"""A lenient parser for JSON that another program has written."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Numbers and other values in a text. What is missing or invalid is empty."""
+"""Lenient parsers of numbers and other values in a text.
+
+They return 0 or an empty value if the value is missing or cannot be parsed.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +16,10 @@ def as_number(text: str) -> int:
 
 
 def from_base64(text: str) -> bytes:
-    """Decode base64; empty if it is invalid."""
+    """Decode base64, ignoring ASCII characters outside its alphabet.
+
+    Return no bytes if the padding is wrong or the text is not ASCII.
+    """
     try:
         return base64.b64decode(text, validate=False)
     except ValueError:

@@ -19,8 +19,9 @@ def is_ahead(date: float, now: float) -> bool:
 
 
 def agreed_time(own: float, leads: Iterable[float]) -> float:
-    """Return the time by most clocks, given the seconds by which the others are ahead of ours.
+    """Return the time according to the majority of the clocks.
 
+    `own` is this machine's time, and `leads` are the seconds by which the other clocks are ahead.
     The result is `own` unless a majority of all clocks is more than `SKEW` from it in one
     direction.
     """

@@ -53,9 +53,9 @@ class SftpStore:
     directory: str
     """Absolute."""
     private_key: str = field(repr=False)
-    """In OpenSSH's or PEM format, without a passphrase."""
+    """The login's key, in OpenSSH's or PEM format, without a passphrase."""
     host_key: str
-    """`TYPE BASE64`, or several such lines."""
+    """The server's public key as `TYPE BASE64`, or several such lines."""
     port: int = 22
     _session: SftpSession = field(
         default_factory=SftpSession, init=False, repr=False, compare=False

@@ -1,8 +1,8 @@
 """One `sftp` process that runs many batches of commands.
 
 A login for each batch would hit the rate limits of firewalls: `ufw limit ssh` blocks the sixth
-within 30 seconds. The process ends when its standard input closes, so it does not outlive this
-program even if that is killed.
+connection within 30 seconds. The process ends when its standard input closes, so it does not
+outlive this program, even if this program is killed.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ class SftpSession:
 
     @property
     def is_open(self) -> bool:
-        """Whether the last batch has succeeded."""
+        """Whether the session was opened, and no batch has failed since."""
         return self._process is not None
 
     def open(self, arguments: Sequence[str]) -> None:

@@ -42,7 +42,7 @@ _UPLOAD = "x-amz-meta-upload"
 
 @dataclass(frozen=True)
 class S3Store:
-    """The objects directly below a prefix. "Folders" there are left alone."""
+    """A store of the objects directly below a prefix. Objects in "folders" below are ignored."""
 
     bucket: Bucket
     prefix: str = ""
@@ -51,7 +51,7 @@ class S3Store:
     lock_days: int = 0
     """Days in which an object cannot be deleted, except with `s3:BypassGovernanceRetention`."""
     part_size: int = 64 << 20
-    """Bytes; S3 takes 5 MiB or more."""
+    """The bytes in each part of a multipart upload. S3 requires at least 5 MiB."""
     largest_whole: int = 100 << 20
     """Bytes of the largest file that is sent in one piece."""
 
@@ -80,8 +80,9 @@ class S3Store:
         except Rejected as error:
             if error.answer.status not in {http.client.NOT_FOUND, http.client.PRECONDITION_FAILED}:
                 raise
-            # This also happens if the upload succeeded, its answer was lost, and the request was
-            # repeated. The token tells whether the object is from this upload.
+            # The server also answers so if the upload succeeded, its answer was lost, and the
+            # request was repeated. The `_UPLOAD` token shows whether the object is from this
+            # upload.
             headers = self._head(key)
             if headers is None:
                 raise
@@ -131,7 +132,7 @@ class S3Store:
             raise
 
     def clean_up(self, is_own: Callable[[str], bool]) -> None:
-        """Abort uploads in parts that were interrupted, because their parts cost space."""
+        """Abort abandoned multipart uploads, because their parts cost space."""
         query = {"uploads": "", "prefix": self.prefix, "delimiter": "/"}
         following = {"key-marker": "NextKeyMarker", "upload-id-marker": "NextUploadIdMarker"}
         pages = self._pages(
@@ -342,8 +343,8 @@ def open_store(  # noqa: PLR0913 - the settings of a stack, by name
     to trust the CAs that the machine trusts. With `lock_days` the bucket needs object lock.
 
     `credentials` names the only source of credentials: `keys`, `instance_role` with `metadata_url`,
-    or `process` with `credential_process`. A role is used only `on_node`. With `awaits_role`, the
-    first request waits for a new role to become valid.
+    or `process` with `credential_process`. An instance role is refused unless `on_node` is true.
+    With `awaits_role`, the first request waits for a new role to become valid.
     """
     parts = urlsplit(url)
     if parts.scheme not in {"http", "https"} or not parts.hostname or parts.query or parts.username:

@@ -60,7 +60,7 @@ class Patience:
 
 @dataclass(frozen=True)
 class Body:
-    """What a request sends. The server checks both digests."""
+    """The body of a request, with the two digests that the server checks."""
 
     length: int
     """Bytes."""
@@ -179,7 +179,7 @@ class Bucket(Addressee):
         sent = sign_headers(
             credentials, self.region, target, headers, request.body.sha256, time.time()
         )
-        # Not signed, because proxies drop it where it is 0.
+        # Do not sign Content-Length, because proxies drop the header if it is 0.
         sent["Content-Length"] = str(request.body.length)
         if forwarder:
             path, sent = f"http://{host}{path}", {**sent, **forwarder.headers}
@@ -248,9 +248,9 @@ class Bucket(Addressee):
 def _send_awaiting_role(
     send: Callable[[S3Credentials], S3Answer], source: TemporaryCredentials, patience: Patience
 ) -> S3Answer:
-    """Send a request, and retry it while a new role may not be valid yet.
+    """Send a request, and retry it while a new IAM role may not be valid yet.
 
-    Only the first request that gets an answer waits in this way.
+    Once a request has succeeded or this wait has run out, later requests do not wait.
     """
     deadline = time.monotonic() + (patience.new_role if source.may_be_new else 0)
     while True:
@@ -262,7 +262,7 @@ def _send_awaiting_role(
             if time.monotonic() >= deadline:
                 was_awaited, source.may_be_new = source.may_be_new, False
                 if was_awaited and isinstance(error, NoRole):
-                    # Unlike NoRole, this is not retried.
+                    # Raise a plain StoreError, because `Bucket.request` would retry after NoRole.
                     raise StoreError(str(error)) from None
                 raise
             time.sleep(patience.pause)

@@ -1,6 +1,6 @@
 """Credentials from a command, in the format of `credential_process` in AWS's tools.
 
-No message repeats what the command prints, on either stream: it may be a secret.
+The command's output may be a secret, so no message quotes its standard output or standard error.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""The credentials of the machine's role, from the instance metadata service.
+"""The credentials of the machine's IAM role, from the instance metadata service.
 
-It speaks IMDSv2 only, follows no redirect, and uses no proxy: a proxy would return its own role.
+Requests use only IMDSv2, follow no redirect, and use no proxy. Through a proxy they would get the
+role of the proxy's machine.
 """
 
 from __future__ import annotations

@@ -89,7 +89,7 @@ def parse_document(content: bytes) -> dict[str, Any]:
 def extract_credentials(document: Mapping[str, Any], token: str) -> S3Credentials:
     """Extract the credentials from a document. Raises ValueError, which quotes no value.
 
-    `token` is the key of the session token.
+    `token` is the name of the document's field that holds the session token.
     """
     return S3Credentials(
         _word(document, "AccessKeyId"),
