@@ -110,9 +110,9 @@ def _build_rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row,
 
 
 def _url_of(member: DesiredMember, entry: ListedMember | None, observation: Observation) -> str:
-    """Return the URL at which a member answers.
+    """Return the URL at which a member answers, or else its declared URL.
 
-    Until its rollout, the member may use another port than the declared one.
+    Until an update has restarted the member, it may use another port than the declared one.
     """
     is_pending = member.files is not None and not member.files.rolled_out
     urls = member.client_url, member.former_url, entry.client_url if entry and is_pending else ""

@@ -1,6 +1,7 @@
-"""The report on the files that clients have.
+"""The section of the status that checks the credentials and settings of etcd's clients.
 
-Its findings do not appear in a preview, and do not affect `Report.exit`.
+A client's `hosts` are the servers on which it runs, and to which an update writes its files. The
+findings of this section do not appear in a preview, and do not affect `Report.exit`.
 """
 
 from dataclasses import replace

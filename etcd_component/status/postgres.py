@@ -1,6 +1,6 @@
 """The report on PostgreSQL, built from Patroni's keys by the PostgreSQL stages of `FINDERS`.
 
-No input or output. Only `etcd-cluster status` uses this report, so its findings appear in no
+Nothing here performs I/O. Only `etcd-cluster status` uses this report, so its findings appear in no
 preview and no update.
 """
 

@@ -1,4 +1,9 @@
-"""Data types for the observation of a cluster, and for the report about it."""
+"""Data types for the observation of a cluster, and for the report about it.
+
+A node's facts are what the agent (`etcd-node`) reports about it. A remedy is the advice of a
+finding. The table of operations (`shared/operations/table.py`) holds the rules on which operation
+may run during another one or during a fault.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -62,7 +67,7 @@ class StatusFinding:
     type: FindingType
     problem: str
     remedy: Remedy = NO_REMEDY
-    """The remedy. It is separate from the problem, because triage may have to replace it."""
+    """What to do. It is separate from the problem, because `status.triage` may replace it."""
     member: str = ""
     """The name of the affected member; empty if the finding concerns the whole cluster."""
     diff: tuple[str, ...] = ()
@@ -72,14 +77,17 @@ class StatusFinding:
     alternative: Remedy = NO_REMEDY
     """Another way to end the problem, such as undoing a half-done operation.
 
-    For a silent scope, it is the deletion of the scope's keys.
+    For a Patroni scope whose member keys have all expired, it is the deletion of the scope's keys.
     """
     separator: str = "; "
     """The text between the problem and the remedy in the message."""
     explains: tuple[str, ...] = ()
-    """For a cause, the members that it affects. Their symptoms get no remedy of their own."""
+    """The members that this fault affects, if the finding is the cause of other findings.
+
+    The symptoms on these members get no remedy of their own.
+    """
     trouble: Trouble | None = None
-    """For a cause, the `Trouble` that it represents in the table of operations.
+    """The kind of this fault in the table of operations, if the finding is a cause.
 
     The table may refuse the remedies of other findings while that trouble lasts.
     """
@@ -171,7 +179,10 @@ class Observation:
 
     @property
     def agreed_time(self) -> float:
-        """The Unix time by the majority of clocks: `time`, unless most clocks are far from it."""
+        """The Unix time of the observation according to the majority of the machines' clocks.
+
+        It equals `time`, unless most clocks are far from this machine's.
+        """
         return times.agreed_time(self.time, self.clock_leads)
 
 
@@ -260,7 +271,7 @@ class Row:
 
     @property
     def unknown_cause(self) -> Remedy:
-        """The advice on where to look if nothing shows why the member fails."""
+        """The advice on where to look for the cause of a failure that nothing explains."""
         words = f"look for the cause in `journalctl -u {self.unit} -n 50` and `etcd-node status`"
         return Remedy(
             "the cause is unknown: see `journalctl -u {unit}` on its node",
@@ -270,7 +281,7 @@ class Row:
 
     @property
     def may_start(self) -> bool:
-        """Whether the node has the data of a current member, so that a start does no harm."""
+        """Whether the node has the data of a current member, so that starting etcd does no harm."""
         facts = self.facts
         if facts is None or self.is_unlisted or facts.is_fenced or facts.is_stopped_for_restore:
             return False
@@ -314,7 +325,7 @@ class Row:
 
     @property
     def is_bare(self) -> bool:
-        """Whether the node was inspected, and has neither a claim nor a configuration."""
+        """Whether the inspected node has no configuration, and no file that names its stack."""
         return bool(self.facts and self.facts.stage == NO_CONFIGURATION and not self.facts.owner)
 
     @property
@@ -331,9 +342,10 @@ class Row:
 
     @property
     def is_handed_back(self) -> bool:
-        """Whether an adopted member answers, although its node has lost the agent.
+        """Whether the member was returned to the tool that managed it before its adoption.
 
-        A member that is down does not count, because its node may have been wiped instead.
+        The sign is that it answers, although its node has lost the agent. A member that is down
+        does not count, because its node may have been wiped instead.
         """
         return self.has_lost_agent and not self.observed.error
 
@@ -347,7 +359,7 @@ class Row:
 
 @dataclass(frozen=True, slots=True)
 class ClusterView:
-    """The observed cluster, as each finder receives it."""
+    """The observed cluster, as each function that produces findings receives it."""
 
     observation: Observation
     rows: tuple[Row, ...]
@@ -416,7 +428,7 @@ class PostgresReport:
 
 @dataclass(frozen=True, slots=True)
 class ServerRow:
-    """What one client has on one of its `hosts`."""
+    """The files and programs of one client on one of the servers in its `hosts`."""
 
     client: str
     address: str
@@ -433,7 +445,7 @@ class ServerRow:
 
     @property
     def settings(self) -> list[delivery.FoundSettings]:
-        """The settings that the programs read, or the delivered files' if there is no program."""
+        """The settings that each program reads; without a program, those in the client's files."""
         return [each.settings for each in self.programs] or [self.report.settings]
 
     @property
@@ -482,10 +494,10 @@ class Report:
     situation: Situation = Situation()  # noqa: RUF009 - it is frozen
     """The operations that are in progress, and the cluster's troubles."""
     unreliable: frozenset[str] = frozenset()
-    """The fewest healthy voters without which the others could all connect to each other.
+    """The smallest set of healthy voters that accounts for all broken links between voters.
 
-    They may be healthy only because of established connections, so they do not count for the fault
-    tolerance.
+    These voters may be healthy only because of established connections, so they do not count for
+    the fault tolerance.
     """
     stack: str = ""
     """The stack to name in advised commands; empty for the selected stack."""

@@ -125,9 +125,11 @@ def visit_servers(
     `statuses` is keyed by client URL.
     """
     if not any(each.healthy for each in statuses.values()):
-        # Without etcd, a login would wait for each member in turn, and outlast the visit.
+        # Skip the test login. With no healthy member, it would wait for each member in turn, and
+        # exceed the time limit of the inspection.
         return servers.observe(cluster.hosted, tries_login=False)
-    # A voter that has not answered here is tried too, because it may yet answer through a peer.
+    # Include voters that have not answered this machine, because a later query through a peer's
+    # node may still reach them.
     voters = tuple(urlsplit(url).netloc for url, each in statuses.items() if not each.is_learner)
     return servers.observe(cluster.hosted, voters=voters)
 
@@ -138,7 +140,10 @@ def _find_peer_tunnels(
     facts: Mapping[str, Facts | str],
     tunnels: Mapping[str, Dial],
 ) -> dict[str, Dial]:
-    """Return a peer's tunnel for each member whose machine only its peers reach, by client URL."""
+    """Return, by client URL, a tunnel to each member that only its peers can reach.
+
+    The tunnel goes over SSH through the node of such a peer.
+    """
     urls = {member.name: member.client_url for member in cluster.members}
     return {
         url: tunnels[urls[peers[0]]]
@@ -149,7 +154,10 @@ def _find_peer_tunnels(
 
 
 def _choose_scopes_reading(seen: Observation, *, has_quorum: bool) -> ScopesReading:
-    """Return the scopes that a member has reported, or without a quorum those on the disks."""
+    """Return the best reading of Patroni's scopes that a member has given.
+
+    If all readings have failed and there is no quorum, the scopes are read from the nodes' disks.
+    """
     readings = sorted(seen.status.readings.values(), key=lambda each: (each.error, each.is_stale))
     reading = readings[0] if readings else ScopesReading(error=seen.status.error)
     if reading.error and not has_quorum:
@@ -240,7 +248,7 @@ def query_members(
     statuses = query_all([member.client_url for member in cluster.members])
     unreached = (each for each in cluster.members if not statuses[each.client_url].reached)
     statuses |= query_all([each.former_url for each in unreached if each.former_url])
-    # The leader first, because the others forward each login to it.
+    # Try the leader first, because the other voters forward each login to it.
     voters = [
         url for url, status in statuses.items() if status.has_leader and not status.is_learner
     ]

@@ -27,7 +27,10 @@ class UsersAndRoles:
     roles: Mapping[str, frozenset[RangePermission]] = field(default_factory=dict)
 
     def writers(self, prefix: str) -> list[str]:
-        """Return the users that may write all keys below a prefix without the role root."""
+        """Return the users whose roles allow writing all keys below a prefix.
+
+        The role root is not taken into account.
+        """
         first = prefix.encode(errors="surrogateescape")
         span = first, prefix_end(first)
         return [

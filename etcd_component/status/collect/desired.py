@@ -2,6 +2,10 @@
 
 The inventory is not read, because an edit that was not applied yet is not drift, and a preview
 shows it. The expected files are the texts that were sent to the nodes.
+
+A step is one command that an update runs on a machine, and the state records it as a resource. A
+node is claimed once it has the file that names its stack, which keeps other stacks from changing
+it.
 """
 
 from collections.abc import Iterator, Mapping
@@ -38,12 +42,12 @@ class Files:
 
     login: Login
     program: str
-    """SHA-256 of the agent."""
+    """The SHA-256 of the agent, which is the program `etcd-node`."""
     owner: str
     """The stack that claims the node."""
     data_dir: str
     settings: str
-    """etcd.yaml without the join settings."""
+    """The text of etcd.yaml, without the settings for joining the cluster."""
     unit: str
     ca: str
     certificate: str
@@ -64,7 +68,7 @@ class Files:
     missed_revocations: tuple[str, ...] = ()
     """The revocations that the stack has recorded, but no update has delivered to this node."""
     services: tuple[str, ...] = ()
-    """The optional services for which the state has a step."""
+    """The optional services, such as the backup timer, for which the state has a step."""
     hold: Hold = field(default_factory=Hold)
     """The former logins and certificates that unfinished credential rotations keep valid."""
 
@@ -96,14 +100,17 @@ class DesiredMember:
     quota: int = 0
     """The quota that the last update declared, in bytes; 0 if unknown or during a restore."""
     awaits_preflight: bool = False
-    """Whether an update has reached its machine, but has not claimed it."""
+    """Whether an update has reached its machine, but has not claimed it yet.
+
+    The checks of the machine (the preflight) may then have failed.
+    """
     former_url: str = ""
     """The URL at which it may still serve clients, because a change of its port is half done."""
 
 
 @dataclass(frozen=True, slots=True)
 class DesiredCluster:
-    """A declared cluster, with the credentials of a client."""
+    """A declared cluster, with the admin certificate and root passwords to query it."""
 
     name: str
     members: tuple[DesiredMember, ...]
@@ -134,7 +141,7 @@ class DesiredCluster:
     former_outputs: bool = False
     """Whether `status --json` has the keys and values of release 0.1."""
     adopting: bool = False
-    """Whether an update has begun to adopt it, and none has finished."""
+    """Whether an update has begun to adopt the cluster, and the adoption has not finished."""
     is_auth_off: bool = False
     """Whether it was adopted without authentication, which has not been turned on."""
     situation: Situation = Situation()  # noqa: RUF009 - it is frozen
@@ -156,7 +163,7 @@ class DesiredCluster:
     outdated_files: Mapping[str, former_files.OutdatedFiles] = field(default_factory=dict)
     """The outdated files that each client without `hosts` may still have, by client name."""
     hosted: tuple[HostedClient, ...] = field(default=(), repr=False)
-    """The clients with `hosts`."""
+    """The clients with `hosts`, which are the servers to which an update writes their files."""
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
 
     @property
@@ -329,10 +336,10 @@ def _build_unformed(record: ClusterRecord) -> DesiredCluster:
 
 
 def _build_if_partly_adopted(record: ClusterRecord) -> DesiredCluster | None:
-    """Describe a cluster whose adoption has not reached all members; None if there is none.
+    """Describe a cluster whose adoption has not reached all members; else return None.
 
     The remaining members may still run with their old configuration, and reject this stack's
-    certificates.
+    certificates. They are therefore listed in `missing`, so that no member is queried.
     """
     waiting = sorted({*record.adoption.returning} - record.members)
     if not waiting:
@@ -377,14 +384,17 @@ def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
 def _login(applied: InstanceRecord) -> Login | None:
     """Return the last login that has worked, if any."""
     if applied.lost and not (applied.claim and applied.claim.agent):
-        return None  # Its steps were recorded without running, and have no key.
+        return None  # A lost instance's steps were recorded without running, and have no key.
     if applied.is_moving and applied.first_login:
         return applied.first_login
     return applied.login or applied.claimed_with
 
 
 def _former_url(record: ClusterRecord, url: str) -> str:
-    """Return the same host's client URL from the last finished update; empty if unchanged."""
+    """Return the client URL that the host of `url` had after the last finished update.
+
+    The result is empty if the host had no other URL than `url`.
+    """
     host = url.rpartition(":")[0]
     former = (f"https://{each}" for each in record.endpoints)
     return next((each for each in former if each != url and each.startswith(f"{host}:")), "")

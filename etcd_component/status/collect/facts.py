@@ -35,14 +35,17 @@ _OPTIONAL = {
 
 
 def decode(document: dict[str, Any]) -> Facts:
-    """Return the facts in a document. Raises InspectionError if it is of another version."""
+    """Return the facts in a document.
+
+    Raises InspectionError if the document has the format of another version of the agent.
+    """
     try:
         if document["schema"] != SCHEMA:
             raise ValueError
         values = {name: document[name] for name in _TYPES if name in document}
         if not all(_has_type(value, _TYPES[name]) for name, value in values.items()):
             raise ValueError
-        # Only the member list is in etcd's format.
+        # Parse the member list separately, because it is the only field in etcd's own format.
         members = parse_members(values["members"]) if values.get("members") else ()
         facts = replace(from_json(Facts, values | {"members": []}), members=members)
         if facts.stage != NO_CONFIGURATION and _TYPES.keys() - values.keys() - _OPTIONAL:

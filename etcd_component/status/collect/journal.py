@@ -1,4 +1,7 @@
-"""Streaming of the warnings that steps write to a node's journal. The agent is not needed."""
+"""Streaming of the warnings that an update's commands write to a node's journal.
+
+It runs `journalctl` over SSH, so `etcd-node` need not be installed.
+"""
 
 import contextlib
 import socket
@@ -30,9 +33,11 @@ class Follower:
     """A background thread that passes each new journal line to a callback, at least once."""
 
     def __init__(self, login: Login, keys: Path, take: Callable[[str], None]) -> None:
-        """Log in, with temporary files in `keys`. Raises InspectionError and OSError.
+        """Log in to the node, and start passing its journal lines to `take`.
 
-        A machine that does not answer gives no lines, or one of those errors.
+        Temporary files go into the directory `keys`. Raises InspectionError and OSError. If the
+        machine does not answer, one of these errors may be raised, or `take` may simply get no
+        lines.
         """
         command = command_line([*sudo_prefix(sudo=login.sudo), "sh", "-c", _SCRIPT])
         self._ready = threading.Event()

@@ -61,7 +61,7 @@ class ClusterStatus:
     """The part of the status that needs root's login and a quorum."""
 
     members: tuple[Member, ...] | None = None
-    """None if no member answered."""
+    """etcd's member list; None if no member answered."""
     alarms: tuple[Alarm, ...] = ()
     error: str = ""
     """Why no member answered."""
@@ -106,7 +106,10 @@ def client_context(cluster: DesiredCluster, directory: Path) -> ssl.SSLContext:
 
 
 def dial_directly(host: str, port: int, seconds: float) -> socket.socket:
-    """Connect from this machine. Raises Unreachable, or WorkstationError if it is the cause."""
+    """Open a TCP connection from this machine, without a relay.
+
+    Raises Unreachable, or WorkstationError if the fault is on this machine.
+    """
     try:
         return connection.dial(host, port, seconds)
     except Unreachable as error:

@@ -1,4 +1,8 @@
-"""The password that etcd accepts for each user. During a rotation, the state cannot tell."""
+"""Finding the password that etcd accepts for each user.
+
+While a password change is unfinished, the state has several candidates, and only a login shows
+which one works.
+"""
 
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.etcd_api.errors import ApiError

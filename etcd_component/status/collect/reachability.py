@@ -10,7 +10,9 @@ from etcd_component.ssh.diagnosis.failures import Failure, Kind
 def explain_unclear_failures(facts: Mapping[str, Facts | str]) -> dict[str, Facts | str]:
     """Return the facts, rewording each unclear SSH failure that the other nodes explain.
 
-    If the other nodes answer and cannot reach the machine either, the SSH proxy is not at fault.
+    An unclear failure may come from the SSH proxy or from the machine. If the other nodes cannot
+    reach the machine either, the proxy is not at fault, so the failure becomes a plain text that
+    says so.
     """
     inspected = (each for each in facts.values() if isinstance(each, Facts))
     links = [link for each in inspected for link in each.readings.network.links]

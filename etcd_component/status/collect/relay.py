@@ -23,7 +23,7 @@ _MAX_LINES, _MAX_LINE = 1000, 4096
 
 
 class NoRelayError(Unreachable):
-    """The node has not run the script, so nothing is known about the port."""
+    """The relay script did not start on the node, so the member's port was not tried."""
 
     def __init__(self) -> None:
         """Set the fixed message."""

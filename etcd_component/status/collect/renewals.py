@@ -50,7 +50,10 @@ def wait_for_leaders(
 
 
 def read_confirmed(read: Callable[[], ScopesReading]) -> ScopesReading:
-    """Retry until a quorum confirms a reading. On timeout, return the last failed reading."""
+    """Call `read` until a quorum confirms the reading, and return that reading.
+
+    After `_ELECTION_SECONDS`, the last failed or stale reading is returned.
+    """
     end = time.monotonic() + _ELECTION_SECONDS
     while ((reading := read()).error or reading.is_stale) and time.monotonic() < end:
         time.sleep(_PAUSE)

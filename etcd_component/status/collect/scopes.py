@@ -39,9 +39,10 @@ def declared_prefixes(cluster: DesiredCluster) -> set[str]:
 
 
 def without_kubernetes(reading: ScopesReading, cluster: DesiredCluster) -> ScopesReading:
-    """Stop listing Kubernetes' prefix as skipped if Kubernetes is a declared client.
+    """Return the reading without Kubernetes' prefix in `skipped`, if that client is declared.
 
-    The prefix stays listed if a Patroni client is declared or a scope was found.
+    `skipped` lists the prefixes that have too many keys to search for scopes. Kubernetes' prefix
+    stays listed if a Patroni client is declared or a scope was found.
     """
     if "kubernetes" not in cluster.client_kinds or cluster.patroni_clients or reading.scopes:
         return reading
@@ -65,7 +66,10 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
         self._close()
 
     def read(self, prefixes: Collection[str], *, leases: bool = True) -> ScopesReading:
-        """Read all scopes, with `prefixes` as hints. A failure becomes the reading's `error`."""
+        """Read all scopes. A failure is returned as the reading's `error`.
+
+        `prefixes` tell the search where scopes are expected.
+        """
         session = self._session or _log_in(self._cluster, self._logins)
         if isinstance(session, str):
             return ScopesReading(error=session)
@@ -108,7 +112,10 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
         return None
 
     def query_visible_learners(self) -> tuple[ObservedMember, ...]:
-        """Query the learners that are not hidden. Return nothing unless a reading succeeded."""
+        """Return the status of each learner that clients can discover in the member list.
+
+        The result is empty unless an earlier `read` has succeeded.
+        """
         with ignoring(ApiError):
             if self._session:
                 listed = parse_members(self._session("cluster/member/list", {}))

@@ -1,6 +1,7 @@
-"""Inspection of the servers of clients with `hosts`.
+"""Inspection of the machines that run etcd's clients, such as database servers.
 
-Each server compares its files with the state.
+A client lists these servers in `hosts`. Each server receives the files that the state has for the
+client, and reports how its own files differ.
 """
 
 from collections.abc import Iterable, Iterator, Mapping

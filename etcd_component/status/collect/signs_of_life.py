@@ -35,7 +35,7 @@ def find_for_machine(previous: StackRecord, host: str) -> str:
     records = [previous.instances[name] for name in logins]
     tenants = [each for each in records if host in {each.address, logins[each.name].host}]
     if len({each.address for each in tenants}) != 1:
-        return ""  # Behind NAT, several machines share one SSH host.
+        return ""  # The machine is unknown, or several machines behind NAT share this SSH host.
     for own in tenants:
         if not (port := urlsplit(own.client_url or own.declared_client_url).port):
             continue

@@ -17,7 +17,7 @@ from etcd_component.status.collect.desired import DesiredCluster
 def read(cluster: DesiredCluster, inspected: Mapping[str, Facts]) -> ScopesReading | None:
     """Return the scopes of the member with the newest data; None if no node can read them."""
     if "kubernetes" in cluster.client_kinds and not cluster.patroni_clients:
-        return None  # A Kubernetes database is large, and no Patroni client is declared.
+        return None  # Skip the large database of Kubernetes, as no Patroni client is declared.
     places = [
         (each.login, each.data_dir)
         for each in cluster.members

@@ -1,4 +1,8 @@
-"""One SSH login on a server of clients, which runs the guest there."""
+"""One SSH login (a visit) on a machine that runs etcd's clients, such as a database server.
+
+The visit runs the guest: the program in `etcd_component.guest`, which inspects or writes the
+clients' files there.
+"""
 
 import json
 import math

@@ -1,1 +1,1 @@
-"""The examination of machines without a state, for an inspection, an adoption or a migration."""
+"""Examination of machines without Pulumi's state, for an inspection, adoption or migration."""

@@ -13,7 +13,10 @@ from etcd_component.shared.io.parallel import for_each
 
 @dataclass(frozen=True, slots=True)
 class Inspection:
-    """What runs on a node. `decide.adoption.choose` picks an instance's member from it."""
+    """The etcd processes that run on a node.
+
+    `shared.adoption.adoption.choose` picks an instance's member from them.
+    """
 
     node: Node
     running: tuple[Found, ...] = ()
@@ -22,7 +25,7 @@ class Inspection:
     clusters: tuple[str, ...] | None = None
     """The clusters that this project has installed there, running or not; None if unknown."""
     final_snapshots: tuple[str, ...] = ()
-    """The file names of the final snapshots on the node."""
+    """The file names of the snapshots that a destroy has left on the node."""
 
 
 def inspect(

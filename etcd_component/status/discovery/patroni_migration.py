@@ -17,15 +17,18 @@ class ScopeMove:
     """What is known about one scope, or one group of Citus."""
 
     old: Sequence[Scope]
-    """The scope in the old etcd. There is at least one, since its keys may exist in both APIs."""
+    """The scope as the old etcd has it. There is at least one entry, and there may be several,
+
+    because the keys may exist in both the v2 and the v3 API.
+    """
     new: Scope
-    """The scope in the new cluster. It has only its prefix if that cluster has no keys for it."""
+    """The scope in the new cluster. Only its prefix is set if that cluster has no keys for it."""
     expected: int | None = None
     """The number of its members, if the user has given it; 0 for a scope that is out of use."""
     missing_client: str = ""
-    """The prefix that the scope needs, if no declared user may write there."""
+    """The prefix for which a client must be declared; empty if a declared user may write there."""
     elsewhere: Sequence[str] = ()
-    """The prefixes that only the new cluster has, and whose keys belong to the same PostgreSQL."""
+    """Other prefixes, found only in the new cluster, whose keys belong to the same PostgreSQL."""
 
     @property
     def arrived(self) -> set[str]:
@@ -60,7 +63,7 @@ def find_obstacles(move: ScopeMove) -> list[MachineFinding]:
             MachineFinding(problem, by_hand(Action.LOOK, f"check each by hand, as in {_BY_HAND}"))
         ]
     on_the_way = [*_check_old_etcd(move), *_check_absent_members(move)]
-    # The pause and the client only matter for members that are still to come.
+    # Check the pause and the declared client only while some members have yet to move.
     preconditions = [*_check_pause(move), *_check_client(move)] if on_the_way else []
     return [*_check_primaries(move), *preconditions, *on_the_way, *_check_new_scope(move)]
 

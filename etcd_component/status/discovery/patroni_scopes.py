@@ -38,7 +38,10 @@ def read(nodes: Sequence[Node], query: Query) -> list[MachineAnswer]:
 
 
 def scopes_in(stores: Iterable[ClusterKeys]) -> list[Scope]:
-    """Return each scope once per cluster and API. Members may serve different APIs."""
+    """Return the scopes in these stores, each once per cluster and API (v2 or v3).
+
+    The members of one cluster may serve different APIs, so the stores of all members are merged.
+    """
     found = {
         (scope.prefix, store.cluster_id, scope.api): scope
         for store in stores

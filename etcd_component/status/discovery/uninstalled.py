@@ -1,6 +1,7 @@
-"""Pure detection, without a state, of members that were uninstalled from their machines.
+"""Detection of members that were uninstalled from their machines, without Pulumi's state.
 
 Such members cannot be started, so this advice replaces the usual advice for a member that is down.
+A final snapshot is the one that a destroy leaves on a node. Nothing here performs I/O.
 """
 
 from collections.abc import Iterator, Sequence
@@ -19,7 +20,7 @@ from etcd_component.text.words import join_words
 
 @dataclass(frozen=True, slots=True)
 class Uninstalled:
-    """A cluster that lacks members."""
+    """A cluster whose member list still has members that were uninstalled."""
 
     cluster: str
     machines: tuple[Inspection, ...]
@@ -56,7 +57,7 @@ def _was_uninstalled(answer: Inspection, cluster: str, member: Member) -> bool:
 def _newest_final_snapshot(answer: Inspection, member: Member) -> str:
     """Return the name of a member's newest final snapshot; empty if there is none.
 
-    A snapshot's name ends with a time and a revision.
+    The names have the form MEMBER-TIME-REVISION, so the newest sorts last.
     """
     own = (name for name in answer.final_snapshots if name.rsplit("-", 2)[0] == member.name)
     return max(own, default="")

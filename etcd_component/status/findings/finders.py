@@ -1,4 +1,7 @@
-"""The registry of all functions that produce findings. A test fails if one is missing here."""
+"""The registry of all functions that produce findings (finders).
+
+A test fails if a finder is missing here.
+"""
 
 from collections.abc import Callable, Iterable, Mapping
 from enum import Enum, auto
@@ -51,11 +54,15 @@ class FinderStage(Enum):
     HEALTH = auto()
     """The first stage, for a formed cluster. A new function almost always belongs here."""
     UNFORMED = auto()
-    """The stage that replaces HEALTH and RESTORE while the state has no complete cluster."""
+    """The stage that replaces HEALTH and RESTORE until an update has completed the cluster."""
     RESTORE = auto()
-    """The stage that runs after the findings that a restore explains were hidden."""
+    """The stage that reports on a restore. It runs after the restore's symptoms were hidden."""
     UNFINISHED = auto()
-    """The stage that runs after all filters, as its advice depends on the remaining findings."""
+    """The stage that reports half-done operations.
+
+    It runs after the filters that hide findings, because its advice depends on the remaining
+    findings.
+    """
     SPLIT_BRAIN = auto()
     """The last stage on etcd, so that no filter changes its advice."""
 
@@ -76,7 +83,10 @@ class FinderStage(Enum):
 
     # The report on clients. `status/clients.py` passes a `ClientsView` last, except to COPIES.
     COPIES = auto()
-    """The stage that runs once, for the clients without `hosts`, which only the state describes."""
+    """The stage that runs once, for the clients whose files users copy by hand.
+
+    These clients have no `hosts` to inspect, so their findings come from the state alone.
+    """
     SERVER = auto()
     """The stage for each server of a client. A problem here makes that server unhealthy."""
     CLIENT = auto()

@@ -1,4 +1,4 @@
-"""The closing "Fix:" of a report, rendered from its steps. Pure."""
+"""Rendering of the "Fix:" section that ends a report and lists the steps to take."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -21,7 +21,7 @@ _VERBS = {
     EditKind.REVERT: "undo the change of",
 }
 _MAX_INLINE = 40
-"""A longer command gets its own line."""
+"""The length of the longest command that is printed within a sentence, not on its own line."""
 
 
 def lines(

@@ -1,4 +1,4 @@
-"""Reports as text and as JSON. Pure; neither holds a secret."""
+"""Rendering of reports as text and as JSON. Neither format contains a secret."""
 
 import textwrap
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -1,4 +1,8 @@
-"""Pure formatting of a report's sentences, in the reader's terms and the terminal's width."""
+"""Formatting of a report's sentences for the terminal's width and the reader's terms.
+
+The terms decide whether a setting is named as an inventory parameter or as an argument of a Pulumi
+program.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -32,7 +32,10 @@ def verdict(report: PostgresReport) -> str:
 
 
 def lines(report: PostgresReport, layout: TextLayout, *, all_scopes: bool) -> Iterator[str]:
-    """Yield the verdict, the table and the findings; only the most urgent unless `all_scopes`."""
+    """Yield the lines of the section on PostgreSQL: the verdict, the table and the findings.
+
+    Without `all_scopes`, only the most urgent rows and findings are shown.
+    """
     yield f"PostgreSQL: {verdict(report)}"
     rows = report.rows if all_scopes else report.rows[:_MAX_ROWS]
     if rows:

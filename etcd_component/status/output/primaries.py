@@ -77,8 +77,8 @@ def advise_on_new_voters(
 ) -> str:
     """Return a warning to keep the other members up until Patroni knows the new voters.
 
-    It is empty if no voter has joined, or if Patroni knows them by now. `joined` is when they had
-    joined. Both times are Unix times on this machine.
+    The result is empty if no voter has joined, or if Patroni knows the new voters by now. `joined`
+    is the time by which they had joined. `joined` and `now` are Unix times on this machine.
     """
     new = [each.name for each in plan.members_to(MemberAction.JOIN) if not each.instance.learner]
     seconds = max((discovery_seconds(each) for each in before.scopes if each.servers), default=0)
@@ -102,7 +102,8 @@ def describe_unchecked(plan: ClusterPlan, before: ScopesReading) -> str:
         " update has not checked that.",
         name=plan.cluster.name,
     )
-    # A restore does not wait until Patroni has discovered a surviving member.
+    # Add a warning, because a restore does not wait until Patroni has discovered a surviving
+    # member.
     if plan.restore and plan.lost:
         words += f" {IF_CUT_OFF}: it may know only the lost members."
     return words
@@ -199,7 +200,7 @@ def _describe_fate(scope: Scope) -> str:
 
 
 def live_names(scopes: Sequence[Scope]) -> str:
-    """Name the live scopes as part of a sentence; empty if there are none."""
+    """Return a phrase such as "the running PostgreSQL cluster a"; empty if no scope is live."""
     names = [each.name for each in scopes if each.is_live]
     noun = "clusters" if names[1:] else "cluster"
     return f"the running PostgreSQL {noun} {some_of(names, _MOST)}" if names else ""

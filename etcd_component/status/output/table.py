@@ -4,7 +4,10 @@ from collections.abc import Collection, Iterator, Sequence
 
 
 def lines(rows: Sequence[Sequence[str]], right_aligned: Collection[str] = ()) -> Iterator[str]:
-    """Align the rows under the first. The last cell of a shorter row spans the other columns."""
+    """Yield the lines of a table whose first row has the headings.
+
+    In a row with fewer cells than headings, the last cell spans the remaining columns.
+    """
     columns = rows[0]
     widths = [
         max(len(row[index]) for row in rows if index < len(row) - 1 or len(row) == len(columns))

@@ -1,4 +1,7 @@
-"""The summary after an update, built from the results of its steps. No input or output."""
+"""The summary after an update, built from the results of the commands that it ran on nodes.
+
+Nothing here performs I/O.
+"""
 
 from collections.abc import Iterable, Iterator, Mapping
 
@@ -66,8 +69,8 @@ def _describe_removals(plan: ClusterPlan, *, is_over: bool) -> Iterator[str]:
         yield f"{join_words(gone)} {'left' if is_over else later}"
     if kept := [each.name for each in undeclared if each.stays_member]:
         yield f"{join_words(kept)} did not leave (retain_on_delete)"
-    # Skip the roles that a credential rotation holds. The delivery reports whether it has retired
-    # them.
+    # Skip the roles that a credential rotation keeps valid. The code that writes the clients' files
+    # reports whether it has removed them.
     held = plan.delivery.hold.roles
     if logins := [str(e) for e in plan.access.removed if e.kind == "user" or e.name not in held]:
         was, will = ("were", "are") if logins[1:] else ("was", "is")
@@ -111,8 +114,9 @@ def _describe_joins(plan: ClusterPlan, members: _Results, rollouts: _Results) ->
             yield f"{join_words(adopted)} {'were' if adopted[1:] else 'was'} taken over"
         return
     joined = [name for name, result in members.items() if result.member == "joined"]
-    # A member of a new cluster reports "waiting" until enough others have started. If it has a
-    # rollout, it has joined since, because only members are rolled out.
+    # A member of a new cluster reports "waiting" until enough others have started. If it also has a
+    # result of the rolling restart (`rollouts`), it has joined since, because that step runs only
+    # on members.
     founded = [
         name
         for name, result in members.items()

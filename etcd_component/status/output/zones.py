@@ -1,4 +1,4 @@
-"""Which zones may fail, given the voters that are currently healthy. No input or output."""
+"""Which zones may fail without a loss of quorum, given the voters that are healthy now."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ class ZoneHealth:
 
 
 def health(report: Report) -> list[ZoneHealth]:
-    """Return the zones of the voters that the cluster lists, by name."""
+    """Return the health of each zone that has a voter, sorted by the zone's name."""
     zones = report.cluster.zones
     voters = [row.name for row in report.rows if row.observed.is_voter]
     healthy = [row.name for row in report.rows if row.observed.is_voter and row.observed.healthy]

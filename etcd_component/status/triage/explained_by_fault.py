@@ -1,4 +1,8 @@
-"""The pure filter that hides the findings that a fault explains, by `hidden_by` and `needs`."""
+"""Filters that hide the findings which are only symptoms of a fault, such as a failed disk.
+
+Each `FindingType` names the faults that hide it in `hidden_by`, and the checks on the node (probes)
+that it depends on in `needs`.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -51,7 +55,11 @@ def _needs_disk_for(finding: StatusFinding, *cures: RemedyKind) -> bool:
 
 
 def hide_by_missing_mounts(view: ClusterView) -> Iterator[StatusFinding]:
-    """Omit what a missing disk explains, and advise no restore while such disks have the data."""
+    """Omit the findings that an unmounted disk explains.
+
+    If there is no quorum while a voter's disk is unmounted, advice that may suggest a restore is
+    replaced by the advice to mount that disk first, because it may still have the data.
+    """
     missing = {row.name for row in view.rows if row.facts and row.facts.missing_disk}
     voters = [row.name for row in view.rows if row.observed.is_voter and row.name in missing]
     has_quorum = any(row.observed.healthy for row in view.rows)

@@ -26,7 +26,7 @@ def hide_by_pending_restarts(view: ClusterView) -> Iterator[StatusFinding]:
 
 
 def hide_by_restore(view: ClusterView) -> Iterator[StatusFinding]:
-    """Omit what a restore causes or will fix, and the findings of members that missed one.
+    """Omit what a restore causes or will fix, and the findings of members that missed a restore.
 
     If a declared member has missed a restore and any member runs with the former data, omit all
     findings.
@@ -73,8 +73,8 @@ def _is_explained(
             or not row.declared.is_installed
         ):
             return True
-    # On a bare node, keep the findings: the update would not repeat the steps that the state
-    # records as done.
+    # Keep the findings of a node that has lost its files (`is_bare`). The next update would not
+    # reinstall them, because the state records those steps as done.
     return bool(recorded) and not row.is_bare and _is_explained_by_update(finding, row, recorded)
 
 

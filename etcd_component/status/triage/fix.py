@@ -1,4 +1,7 @@
-"""The choice of the problem to fix first, whose steps close the report. No input or output."""
+"""The choice of the problem to fix first, whose steps are printed at the end of the report.
+
+Nothing here performs I/O.
+"""
 
 import shlex
 from collections.abc import Iterable, Sequence
@@ -39,8 +42,8 @@ def steps_for(side: Side, report: Report) -> tuple[Step, ...]:
 def _urgency(finding: StatusFinding, report: Report) -> Urgency:
     has_fix = bool(finding.steps)
     if finding.is_held_back:
-        # Rank a command on the node ahead of a repair. A repair would start the stopped member too,
-        # but its update may be refused after that.
+        # Rank a command on the node, such as `systemctl start`, ahead of a repair. A repair would
+        # start the stopped member too, but the rest of its update may then be refused.
         if report.has_quorum and all(map(_is_on_node, finding.own_steps)):
             return Urgency.UNFINISHED
         return Urgency.OBSTACLE if has_fix else Urgency.UNEXPLAINED
@@ -103,9 +106,10 @@ def _steps_starting_with(first: StatusFinding, problems: Sequence[StatusFinding]
 
 
 def _checks_before(steps: Sequence[Step], report: Report) -> list[Step]:
-    """Return the checks that must precede these steps.
+    """Return the steps that check a node's SSH login or etcd, and must precede `steps`.
 
-    An update or a defragmentation fails at a node without a login, or without a ready etcd.
+    Only an update or a defragmentation needs them, because either fails at a node that accepts no
+    login, or whose etcd is not ready.
     """
     if UP not in steps and DEFRAG not in steps:
         return []
@@ -137,7 +141,10 @@ def _unique(steps: Iterable[Step]) -> list[Step]:
 
 
 def raised_counters(findings: Iterable[StatusFinding]) -> list[Edit]:
-    """Return the raised counters that the findings ask for, at most one for each host."""
+    """Return the edits of `etcd_repair` and `etcd_rejoin` that the findings ask for.
+
+    There is at most one edit for each host.
+    """
     edits = [step for each in findings for step in each.steps if isinstance(step, Edit)]
     # A rejoin installs all files again, so it replaces a repair.
     raised = {

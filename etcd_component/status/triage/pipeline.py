@@ -22,7 +22,10 @@ from etcd_component.status.triage.symptoms import defer_to_split_brain, put_caus
 
 
 def findings_of(view: ClusterView) -> tuple[StatusFinding, ...]:
-    """Return the findings of a report in their order, each with advice that works now."""
+    """Return the findings on etcd in the order of the report.
+
+    Symptoms are hidden, and advice that cannot work at the moment is replaced.
+    """
     if view.cluster.missing:
         view = _run_stage(view, FinderStage.UNFORMED)
     else:

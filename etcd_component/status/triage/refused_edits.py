@@ -11,7 +11,10 @@ _WITH_COUNTER = frozenset({RemedyKind.REPAIR, RemedyKind.REJOIN})
 
 
 def put_refusal_first(view: ClusterView) -> list[StatusFinding]:
-    """Put what the nodes have refused before the advice to repeat the update."""
+    """Return the findings, with a step to correct the last refusal before "run the update".
+
+    Without that correction, the nodes would refuse the repeated update for the same reason.
+    """
     found, first = list(view.findings), _first_step(view.observation)
     index = next((at for at, each in enumerate(found) if UP in each.steps and not each.note), None)
     if first is None or index is None or found[index].remedy.steps != (UP,):
@@ -34,7 +37,7 @@ def _first_step(observation: Observation) -> Manual | None:
     if Operation.DESTROY in cluster.situation.under_way:
         return None  # The advised update undoes the destroy, and repeats no refused step.
     if observation.refusals:
-        # The other nodes have usually refused the same.
+        # Quote only one node, because the others have usually refused for the same reason.
         name, reason = min(observation.refusals.items())
         words = (
             f'correct what made the update fail on {name}, unless you have already: "'
@@ -42,7 +45,8 @@ def _first_step(observation: Observation) -> Manual | None:
             + '"'
         )
         return Manual(Action.DECIDE, words)
-    # A machine that fails its preflight is not changed, so it has no record of the refusal.
+    # A machine that fails the checks before its installation (the preflight) is not changed, so it
+    # has no record of the refusal. Advise running these checks again.
     is_new = cluster.missing and not cluster.adopting
     if is_new and any(each.awaits_preflight for each in cluster.members):
         return Manual(

@@ -1,4 +1,9 @@
-"""A cluster's situation, and the pure filter that applies the table of operations to advice."""
+"""A cluster's situation, and the filter that replaces advice which an update would refuse.
+
+The situation consists of the operations in progress and the troubles, which are faults such as a
+lost quorum. The table of operations (`shared/operations/table.py`) decides which operation may run
+in a situation.
+"""
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -132,7 +137,8 @@ def replace_refused_advice(view: ClusterView) -> Iterator[StatusFinding]:
         else:
             remedy = Remedy("{blocked}: {first}", blocked=blocked, first=first)
             remedy = remedy.with_alternatives(*("or " + way for way in others))
-        # The alternative is an update too, which would meet the same cause.
+        # Drop the alternative if a cause must be fixed first, because it is an update too, and
+        # would fail for the same cause.
         alternative = NO_REMEDY if first is SEE_CAUSE else finding.alternative
         yield replace(
             finding, remedy=remedy.as_partial(), alternative=alternative, is_held_back=True
@@ -171,7 +177,7 @@ def _decision_for(
 def _refine_remedy(
     way: Remedy, rows: tuple[Row, ...], curable: list[StatusFinding]
 ) -> Remedy | None:
-    """Return a more specific remedy than the table's, if the nodes show more than it knows."""
+    """Return a more specific remedy than the table's `way`; None if the nodes show no more."""
     actions = [step.action for step in way.steps if isinstance(step, Manual)]
     if _FOR_CAUSES.intersection(actions) and any(each.is_cause for each in curable):
         return SEE_CAUSE

@@ -1,1 +1,1 @@
-"""The watch that stops a change of TLS before it cuts Patroni off from the last member."""
+"""Checks that stop a change of TLS settings before it cuts Patroni off from all members."""

@@ -23,9 +23,10 @@ class Members:
     logins: str = field(repr=False)
 
     def watch_renewals(self, name: str, seconds: Mapping[str, float]) -> Renewals:
-        """Read the scopes at a member, and wait for their renewals.
+        """Have a member read Patroni's scopes, and wait until their leaders renew their leases.
 
-        `seconds` gives the longest wait for each prefix.
+        `seconds` gives the longest wait for each prefix. The result has the reading, and the
+        prefixes of the scopes that have renewed.
         """
         hints = [each.key for role in self.cluster.all_roles for each in role.permissions]
         request = json.dumps({"hints": hints, "seconds": seconds})

@@ -1,4 +1,4 @@
-"""Exceptions that say why a change of TLS stops, or goes on without proof."""
+"""Exceptions that say why a change of TLS stops, or goes on without proof that it is safe."""
 
 from collections.abc import Sequence
 
@@ -18,7 +18,7 @@ class UnprovenError(Exception):
 
 
 class StopError(Exception):
-    """The next member must not change, because these scopes may depend on it."""
+    """The next member must not change, because Patroni may be unable to use any other member."""
 
     def __init__(self, scopes: Sequence[Scope], evidence: str, step: Manual | None) -> None:
         """Record the evidence, and the `step` after which the update can continue.
@@ -76,7 +76,7 @@ class RejectedError(StopError):
 
 
 class SilentError(StopError):
-    """Scopes have stopped renewing since the first member changed."""
+    """Patroni leaders have stopped renewing their leases since the first member changed."""
 
     def __init__(self, scopes: Sequence[Scope]) -> None:
         """Describe the failure of scopes whose leaders still renewed when the change began."""

@@ -50,11 +50,12 @@ class TrustChangeWatch:
         proven: Collection[str] = (),
         pause_suffices: Callable[[str], bool] = lambda _: True,
     ) -> None:
-        """Set up the watch.
+        """Set up the checks.
 
-        Without `restarts`, a changed member keeps its existing connections. The scopes with the
-        `proven` prefixes are known to have the right files, and are not watched. Nor is a paused
-        scope, if `pause_suffices` is true for its prefix.
+        `restarts` says whether the change restarts each member; otherwise a changed member keeps
+        its existing connections. The scopes with the `proven` prefixes are known to have the right
+        files, and are not checked. Nor is a paused scope, if `pause_suffices` is true for its
+        prefix.
         """
         self._pause_suffices = pause_suffices
         self._members, self._restarts, self._proven = members, restarts, proven
@@ -76,9 +77,10 @@ class TrustChangeWatch:
         return cls(members, restarts=restarts, proven=proven, pause_suffices=suffices)
 
     def check(self, changed: Sequence[str], unchanged: Sequence[str]) -> None:
-        """Check that the first of the unchanged voters may change.
+        """Check that the first voter in `unchanged` may get its new TLS settings.
 
-        Raises StopError if it must not, and UnprovenError or InspectionError if that is unknown.
+        Raises StopError if it must not change, and UnprovenError or InspectionError if that is
+        unknown.
         """
         self._changed, self._unchanged = changed, unchanged
         self._check_found_scopes()
@@ -227,7 +229,8 @@ class TrustChangeWatch:
             staying = staying & returned
             seen = self._check_handshakes()
             arrived = {host for each in seen.values() for host in each.connected} - returned
-            # On a busy machine, Patroni may reconnect only after the diversion has ended.
+            # Try the remaining hosts again. On a busy machine, Patroni may reconnect only after the
+            # member has stopped resetting its connections.
             pending = pending - arrived
             if not pending:
                 break
@@ -236,7 +239,11 @@ class TrustChangeWatch:
         return arrived
 
     def _reconnect(self, hosts: set[str]) -> None:
-        """Make the hosts reconnect, and give up if even the unchanged member rejects them."""
+        """Make the hosts reconnect to all members, so that they do new TLS handshakes.
+
+        Raises UnprovenError if even the unchanged member rejects them, and RejectedError if a
+        changed member does.
+        """
         seen = self._members.handshakes([*self._changed, *self._unchanged], hosts, RECONNECT)
         for each in filter(self._is_new, self._recent_rejections(seen[self._unchanged[0]])):
             raise UnprovenError(f"handshakes with {each.client} fail without this change too")

@@ -1,7 +1,7 @@
-"""Findings on backups that are dated in the future. No input or output.
+"""Findings on backups that are dated in the future. Nothing here performs I/O.
 
-Deleting a backup is advised only if its date is in the future by three clocks: the node's, this
-machine's and the majority's.
+Deleting a backup is advised only if three clocks agree that its date is in the future: the node's
+clock, this machine's clock, and the time that most machines have.
 """
 
 from collections.abc import Iterator

@@ -76,7 +76,8 @@ def _merge(backups: list[BackupFacts], now: float) -> BackupFacts:
 def backup_findings(view: ClusterView) -> Iterator[StatusFinding]:
     """Report failing or outdated backup targets, judged by the newest backups on any node."""
     now, unseen = view.observation.agreed_time, unseen_voters(view.rows)
-    # Skip unmanaged timers. They fail once their user is deleted, and the fix is to remove them.
+    # Skip backup timers that the stack does not declare. They fail once their etcd user is deleted,
+    # and another finding advises removing them.
     nodes = [
         row.facts
         for row in view.rows
@@ -113,7 +114,8 @@ def target_findings(
             )
             yield StatusFinding(BACKUP_UNVERIFIED, message, look)
         elif backup.failures:
-            # One failure may be a restart of etcd, and the timer tries again within minutes.
+            # A single failure is only a note: etcd may have been restarting, and the timer tries
+            # again within minutes.
             is_first = backup.failures == 1
             attempts = "backup" if is_first else f"{backup.failures} backups"
             message = f"the last {attempts} to target {backup.target} failed" + reason
@@ -126,7 +128,11 @@ def target_findings(
 
 
 def _target_remedy(backup: BackupFacts, cluster: str) -> Remedy:
-    """Return the remedy for a target. Its text is empty if the problem quotes an error."""
+    """Return the remedy for a target whose backups fail or are late.
+
+    If the target has an error, the remedy has a step but no text, because the finding already
+    quotes that error.
+    """
     if backup.error:
         error = change_in_both(lambda words: words.removesuffix("."), backup.error)
         words = f"correct this error of target {backup.target}: " + error

@@ -1,4 +1,8 @@
-"""Notes on outdated files of clients without `hosts`, whose machines the status cannot inspect."""
+"""Notes on outdated files that users have copied to a client's machines by hand.
+
+Such a client has no `hosts`, so the status cannot inspect its machines, and judges by the state
+alone.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Findings on the voters, or the proxies, that the server of a client cannot reach."""
+"""Findings on the voters, or etcd proxies, that a machine running a client cannot reach."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -51,7 +51,10 @@ def reachability_findings(
 
 
 def list_unreachable(row: ServerRow, view: ClientsView) -> tuple[str, ...] | None:
-    """Return the endpoints that the findings concern, or None if none was tried."""
+    """Return the serving voters and proxies that a server cannot reach, as `host:port`.
+
+    The result is None if no connection test can be judged, as without a quorum.
+    """
     if not (reaches := _judge_probes(row, view)):
         return None
     failures = (failure for each in reaches for failure in each.failures.values())
@@ -66,7 +69,7 @@ def is_cut_off_by_network(row: ServerRow, view: ClientsView) -> bool:
 def _judge_probes(row: ServerRow, view: ClientsView) -> list[_Reach]:
     """Return what each probe shows about the network, leaving out failures with other causes."""
     if not view.has_quorum:
-        return []  # Even a proxy may then refuse connections.
+        return []  # Without a quorum even a proxy may refuse connections, so blame no network.
     probes = row.report.probes
     if any(each.login_error for each in row.settings):
         # If TLS fails at every open port, the server's files are at fault. The login finding

@@ -1,4 +1,8 @@
-"""The finding on a retired login or certificate that etcd still accepts."""
+"""The finding on a former login or certificate of a client that etcd still accepts.
+
+A credential rotation keeps the former credentials valid until all of the client's servers use the
+new ones.
+"""
 
 from collections.abc import Iterator
 

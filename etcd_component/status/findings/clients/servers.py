@@ -1,4 +1,8 @@
-"""Findings on what the servers of a client with `hosts` read."""
+"""Findings on the files and settings of a client on the machines in its `hosts` (its servers).
+
+A server is verified once its programs were seen to use the client's current credentials. An
+obstacle is a reason why a server is not verified.
+"""
 
 from collections.abc import Iterator, Sequence
 
@@ -103,7 +107,7 @@ def server_findings(
         if view.has_quorum and not is_cut_off_by_network(row, view):
             yield from _login_findings(row, view)
         yield from _expiry_findings(row, view)
-        if not (drift or own):  # Else the advised reload would load wrong settings.
+        if not (drift or own):  # With other findings, the advised reload would load wrong settings.
             yield from _changed_file_findings(row, obstacles)
         for note in row.report.notes:
             yield StatusFinding(
@@ -137,7 +141,10 @@ def _should_report(obstacle: ServerObstacle, row: ServerRow, *, has_drift: bool)
 
 
 def _unexplained_differences(row: ServerRow, view: ClientsView) -> list[str]:
-    """Return the parts that differ, except a login that a rotation has yet to replace."""
+    """Return the parts of a server's settings that differ from the stack.
+
+    The user and the password are left out while a credential rotation has yet to replace them.
+    """
     rotations = view.observation.cluster.rotations.waiting_for(row.client)
     pending = (USER, PASSWORD) if any(each.hold.users for each in rotations) else ()
     return [part for part in row.differs if part not in pending]

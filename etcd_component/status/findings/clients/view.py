@@ -1,4 +1,4 @@
-"""The input of the functions that report on the servers of clients."""
+"""The input of the functions that report on the machines which run etcd's clients."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -28,9 +28,9 @@ class ClientsView:
             yield ServerRow(client.name, address, report)
 
     def obstacles(self, client: Client) -> list[ServerObstacle]:
-        """Return why servers are not verified to have the client's files.
+        """Return the reasons why a client's servers are not proven to use its current files.
 
-        This includes the servers of scopes whose demotion the user has accepted.
+        Servers are included even if the user has accepted a demotion of their scope's primary.
         """
         servers = self.observation.servers
         others = [report for reports in servers.values() for report in reports.values()]

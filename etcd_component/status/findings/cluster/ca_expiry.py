@@ -20,10 +20,11 @@ CA_EXPIRING = FindingType(
 
 
 def ca_expiry_findings(view: ClusterView) -> Iterator[StatusFinding]:
-    """Note the first expiry in the members' chains, unless their own CA is already invalid.
+    """Note the first CA in the members' chains that expires soon or has expired.
 
     etcd and the status treat an intermediate CA as a root. OpenSSL, and so Patroni, verifies the
-    whole chain by default, so Patroni can reject members that look healthy.
+    whole chain by default, so Patroni can reject members that look healthy. A member whose issuing
+    CA is already invalid is skipped, because it has a finding of its own.
     """
     now = view.observation.agreed_time
     ends: list[int] = []

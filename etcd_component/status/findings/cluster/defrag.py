@@ -1,4 +1,4 @@
-"""Findings on what the timers of `etcd_defrag` did last, and on their problems."""
+"""Findings on the systemd timers that defragment the members according to `etcd_defrag`."""
 
 from collections.abc import Iterable, Iterator
 
@@ -32,7 +32,11 @@ Runs are a minute apart, and an update or a backup may postpone several of them.
 
 
 def last_defragmented(rows: Iterable[Row]) -> tuple[str, DefragFacts] | None:
-    """Return the member that was defragmented last, else any with the timer, else None."""
+    """Return the name and the timer's facts of the member that was defragmented last.
+
+    If no defragmentation has finished, any member with a timer is returned; None if no member has
+    one.
+    """
     timers = [(row.name, timer) for row in rows if row.facts for timer in row.facts.defrag]
     return max(timers, key=lambda timer: timer[1].finished, default=None)
 

@@ -127,7 +127,11 @@ def cluster_findings(view: ClusterView) -> Iterator[StatusFinding]:
 
 
 def _nospace_remedy(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
-    """Return the remedy for NOSPACE. A defragmentation suffices only if it frees enough space."""
+    """Return the remedy for the alarm NOSPACE.
+
+    It is a defragmentation if that frees enough space on all members, and otherwise a higher quota
+    first.
+    """
     full = [
         row
         for row in rows

@@ -1,4 +1,7 @@
-"""The sides of a split brain, from what the members and their nodes have answered. Pure."""
+"""Detection of a split brain from the member lists that members and their nodes report.
+
+A side is a group of members that acts as a cluster of its own. Nothing here performs I/O.
+"""
 
 from etcd_component.etcd_api.members import Membership
 from etcd_component.model import quorum
@@ -66,11 +69,11 @@ def _account(observation: Observation, member: DesiredMember) -> Account:
 def _infer_unseen_side(
     observation: Observation, members: list[DesiredMember], accounts: list[Account]
 ) -> tuple[Side, ...]:
-    """Return two sides if the members outside the known lists may have taken writes.
+    """Return two sides if members that no list contains may have taken writes; else none.
 
-    The first side has the members that reported a list, and the second those that no list contains.
-    The second side may have taken writes if it is a quorum of the declared voters, or has a healthy
-    leader.
+    The first side has the members that reported a member list. The second has the members that
+    reported none and appear in none. It may have taken writes if it is a quorum of the declared
+    voters, or has a healthy leader.
     """
     seen = tuple(each for each in accounts if each.id)
     listed = [entry for each in seen for entry in each.members]

@@ -1,4 +1,7 @@
-"""Findings on a split brain, with the steps that keep each of its sides. No input or output."""
+"""Findings on a split brain, and for each side the steps that keep its data.
+
+A side is a group of members that acts as a cluster of its own. Nothing here performs I/O.
+"""
 
 import shlex
 from collections.abc import Iterable, Iterator, Sequence
@@ -92,10 +95,10 @@ def _may_be_gone(row: Row) -> bool:
 
 
 def _lost_machine_step(silent: Sequence[str], side: Side, rows: Sequence[Row]) -> Manual:
-    """Return the step for machines that are gone for good.
+    """Return the step that asks the user to mark silent machines as lost if they are gone.
 
     Removing half of the voters or more takes a restore. A member that serves cannot be the source
-    of a restore, so the step then asks for a backup.
+    of a restore, so the step then also asks for a backup.
     """
     words = Text(
         "if the machine of {names} is gone for good, set {etcd_lost:true} on its {host}, and skip"

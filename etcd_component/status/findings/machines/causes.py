@@ -1,4 +1,4 @@
-"""Findings from the causes that the nodes' readings show."""
+"""Findings on root causes, such as a failed disk or a blocked port, that the nodes measure."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -14,9 +14,9 @@ def cause_findings(view: ClusterView) -> Iterator[StatusFinding]:
 
 
 def diagnose_rows(rows: tuple[Row, ...]) -> Iterator[StatusFinding]:
-    """Yield one finding for each cause.
+    """Yield one finding for each fault of a machine or of the network.
 
-    It takes rows instead of a `ClusterView`, because the view is built from its results.
+    It takes rows instead of a `ClusterView`, because building that view needs these findings.
     """
     networks = links.networks(rows)
     nodes = {

@@ -1,4 +1,4 @@
-"""Findings on nodes whose report is incomplete."""
+"""Findings on nodes whose report is incomplete, because a check (a probe) was late or failed."""
 
 from collections.abc import Iterator
 

@@ -47,7 +47,10 @@ def _has_sound_certificates(row: Row) -> bool:
 
 
 def unreliable_voters(rows: tuple[Row, ...]) -> frozenset[str]:
-    """Return the fewest healthy voters without which the rest can all reach each other."""
+    """Return the smallest set of healthy voters that accounts for all broken links.
+
+    Without these voters, the remaining healthy voters can all reach each other.
+    """
     healthy = {row.name for row in rows if row.observed.is_voter and row.observed.healthy}
     pairs = [pair for pair in broken_pairs(networks(rows)) if pair <= healthy]
     names = sorted({name for pair in pairs for name in pair})

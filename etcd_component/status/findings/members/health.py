@@ -217,7 +217,7 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[StatusFind
 
 
 def _first_der(pem: str) -> bytes:
-    """Return the first certificate as DER, because those of intermediate CAs may follow it."""
+    """Return the first certificate of a PEM text as DER. Intermediate CAs may follow it."""
     return ssl.PEM_cert_to_DER_cert("".join(pem.partition(ssl.PEM_FOOTER)[:2]))
 
 

@@ -17,7 +17,7 @@ WRITES_ONLY_HERE = FindingType(
 )
 
 _LEADER_CRASH = "need non-empty snapshot"
-"""Raft panics with this text in a leader that has no snapshot, and whose follower is ahead."""
+"""The text of Raft's panic in a leader that has no snapshot, if a follower is ahead of it."""
 
 
 def lost_write_findings(view: ClusterView) -> Iterator[StatusFinding]:

@@ -1,4 +1,4 @@
-"""Findings on members that run, but could not start again. No input or output."""
+"""Findings on members that run, but could not start again. Nothing here performs I/O."""
 
 from collections.abc import Iterator, Sequence
 

@@ -1,4 +1,4 @@
-"""Findings on members and nodes that do not answer. No input or output."""
+"""Findings on members and nodes that do not answer. Nothing here performs I/O."""
 
 from collections.abc import Iterator
 
@@ -90,7 +90,7 @@ def not_inspected_finding(row: Row, ssh_error: str) -> StatusFinding:
 
 
 def limit_findings(view: ClusterView) -> Iterator[StatusFinding]:
-    """Note the nodes that will stop answering after a few logins."""
+    """Note the nodes whose firewall (`ufw limit`) blocks SSH after a few logins in a row."""
     for row in view.rows:
         if row.facts and row.facts.ssh_limit:
             yield StatusFinding(SSH_LIMIT, row.facts.ssh_limit, member=row.name, note=True)

@@ -1,4 +1,4 @@
-"""Advice for an intact member that lacks a quorum. The fix is never on the member's own node."""
+"""Advice for an intact member that lacks a quorum. The advice concerns the other voters."""
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy
 from etcd_component.model import quorum
@@ -6,7 +6,10 @@ from etcd_component.status.results import Row
 
 
 def advise_on_lost_quorum(own: Row, rows: tuple[Row, ...]) -> Remedy:
-    """Return advice on the other voters; none if there is a quorum, or no other voter."""
+    """Return advice on bringing back the voters other than `own`.
+
+    The result is `NO_REMEDY` if the cluster has a quorum, or no other voter.
+    """
     voters = [row for row in rows if row.observed.is_voter]
     others = [row for row in voters if row is not own]
     if not others or any(row.observed.healthy for row in voters):

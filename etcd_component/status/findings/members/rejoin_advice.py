@@ -73,7 +73,7 @@ def _has_lost_data(row: Row) -> bool:
     if facts is None or row.observed.healthy:
         return False
     if facts.missing_mount or row.is_ailing or facts.readings.unknown:
-        return False  # A disk that is missing, full or unreadable may look the same.
+        return False  # A missing, full or unreadable disk may only look like lost data.
     return facts.stage == "lost" or facts.data in {"none", "part"} or facts.crash_kind == "data"
 
 

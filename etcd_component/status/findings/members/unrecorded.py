@@ -1,7 +1,7 @@
-"""Findings on members that the state lacks, or has under another number. No input or output.
+"""Findings on members that the state lacks, or records under another `etcd_seq`.
 
 Such a member may still belong to this stack: an older state was imported, or the member was removed
-with `retain_on_delete`.
+with `retain_on_delete`. Nothing here performs I/O.
 """
 
 import re

@@ -1,4 +1,8 @@
-"""Findings on a node's files and helper units that differ from the stack's."""
+"""Findings on a node's files and helper units that differ from the stack's.
+
+The fence is the service that stops a member which has missed a restore. The former tool is whatever
+managed the cluster before this stack adopted it, such as a playbook.
+"""
 
 import base64
 import difflib

@@ -1,4 +1,7 @@
-"""Findings on an inspected node: its claim, data, files and units."""
+"""Findings on an inspected node: its claim, data, files and units.
+
+The claim is the file that names the node's stack, so that no other stack changes the node.
+"""
 
 from collections.abc import Iterator
 

@@ -1,4 +1,4 @@
-"""The finding about an agent of an earlier release whose Python is gone."""
+"""The finding about an `etcd-node` (the agent) of an earlier release whose Python is gone."""
 
 from collections.abc import Iterator
 

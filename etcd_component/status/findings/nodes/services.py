@@ -17,7 +17,10 @@ UNMANAGED_SERVICE = FindingType(
 
 
 def find_unmanaged_services(row: Row) -> list[str]:
-    """Return the services on a node of this stack for which the state has no step."""
+    """Return the optional services, such as timers, that a node has and the state lacks.
+
+    The result is empty for a node that does not belong to this stack.
+    """
     files = row.declared.files if row.declared else None
     if not (files and row.facts and row.facts.owner == files.owner):
         return []

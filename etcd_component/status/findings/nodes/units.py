@@ -1,4 +1,8 @@
-"""Findings on etcd's systemd unit, whose remedy depends on the evidence. No input or output."""
+"""Findings on etcd's systemd unit. Nothing here performs I/O.
+
+The remedy for a unit that is down depends on the error that etcd has logged, and on the node's data
+and files.
+"""
 
 import re
 from collections.abc import Iterator
@@ -147,7 +151,8 @@ def _unit_down_finding(row: Row, facts: Facts, *, has_drift: bool) -> StatusFind
             row.name,
             explains=() if row.is_changing or row.is_ailing else (row.name,),
         )
-    # systemd keeps restarting an etcd that crashes, so a unit in these states was stopped.
+    # systemd keeps restarting an etcd that crashes. So if the unit is inactive or failed without a
+    # crash, somebody has stopped it.
     is_stopped = not crash and facts.unit in {"inactive", "failed"}
     # A repair fixes a denied access to the data directory, because it makes etcd's user the owner
     # again.

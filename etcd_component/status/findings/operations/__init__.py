@@ -1,1 +1,1 @@
-"""Findings on half-done operations."""
+"""Findings on operations that a failed or interrupted update has left half done."""

@@ -1,4 +1,7 @@
-"""The edit that corrects a version or a quota which the nodes refuse. No input or output."""
+"""Advice on correcting a declared version or quota that the nodes refuse to apply.
+
+Nothing here performs I/O.
+"""
 
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.shared.members import version

@@ -1,4 +1,4 @@
-"""Findings on an unfinished restore, and on members that still have the former data."""
+"""Findings on an unfinished restore, and on members that have the data from before a restore."""
 
 from collections.abc import Iterator
 from urllib.parse import urlsplit

@@ -1,4 +1,8 @@
-"""Findings on half-done operations, with the ways to finish or undo them."""
+"""Findings on operations that were left half done, with the ways to finish or undo them.
+
+A hand-back returns an adopted cluster to the former tool, which is whatever managed the cluster
+before the adoption.
+"""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -30,7 +34,8 @@ UNFINISHED = {
         f"{operation.value}-unfinished",
         Section.UNFINISHED,
         f"The {operation.noun} has not finished.",
-        # No update finishes a hand-back, so the planned resources do not show it.
+        # A preview omits these findings, because its planned resources show the unfinished work. A
+        # hand-back is the exception, because no update finishes it.
         traits=Trait.NONE if operation is Operation.HAND_BACK else Trait.NOT_IN_PREVIEW,
         urgency=Urgency.UNFINISHED,
     )
@@ -121,7 +126,8 @@ def _update_finding(
 
 def _revert_remedy(operation: Operation, situation: Situation, rows: tuple[Row, ...]) -> Remedy:
     if operation is Operation.GROW and any(row.is_changing and row.is_up for row in rows):
-        # A running member can be removed only after the state has recorded its join.
+        # Offer no way back, because a running member can be removed only after the state has
+        # recorded its join.
         return NO_REMEDY
     alone = replace(situation, under_way=frozenset({operation}))
     if table.decide(alone, Operation.REVERT).outcome is not Outcome.TAKE_BACK:
@@ -192,7 +198,8 @@ def _is_uninstalled(row: Row) -> bool:
 
 def _hand_back_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> StatusFinding:
     done = [row.name for row in rows if row.is_handed_back]
-    # Once any member was handed back, a member without the agent also counts as the former tool's.
+    # Once any member was handed back, assume that every adopted member whose node has lost
+    # `etcd-node` was handed back too, even if it is down.
     theirs = [row for row in rows if done and row.has_lost_agent]
     down = [row.name for row in theirs if not row.is_handed_back]
     declared = [row.declared for row in rows if row.declared and row not in theirs]
@@ -229,7 +236,10 @@ def _former_tool_step(name: str) -> Manual:
 def _node_only_findings(
     operation: Operation, rows: tuple[Row, ...], *, is_updating: bool
 ) -> Iterator[StatusFinding]:
-    """Note an operation that only the nodes show, such as a killed step. Give no advice."""
+    """Note, without advice, an operation that the nodes show and the state does not.
+
+    That happens, for example, if an update's command on a node was killed.
+    """
     for row in rows:
         if operation in row.under_way:
             message = f"the {operation.noun} has not finished on its node"

@@ -12,7 +12,7 @@ NOT_FORMED = FindingType("not-formed", Section.UPDATE, "No update has completed 
 
 
 def login_findings(view: ClusterView) -> Iterator[StatusFinding]:
-    """Report the claimed machines that accept no login."""
+    """Report the machines that belong to this stack and accept no SSH login."""
     if view.is_being_destroyed:
         return
     for row in view.rows:

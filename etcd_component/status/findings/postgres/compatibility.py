@@ -1,4 +1,4 @@
-"""Findings on scopes whose Patroni does not suit the version, times or learners of this etcd."""
+"""Findings on scopes whose Patroni does not suit etcd's version, timeouts or learners."""
 
 from collections.abc import Iterator
 
@@ -68,7 +68,10 @@ def release_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding
 
 
 def learner_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
-    """Note each learner that Patroni can pick, even if the scope's member keys have expired."""
+    """Note each learner that Patroni may choose as its etcd endpoint.
+
+    The note appears even if the scope's member keys have expired.
+    """
     for row in view.etcd.rows:
         if learners.can_be_picked(row.observed):
             problem = f"Patroni can pick the learner {row.name}. {learners.CONSEQUENCE}"

@@ -83,12 +83,12 @@ def _quorum_finding(scope: Scope, view: PostgresView) -> StatusFinding:
 def _describe_virtual_ip(view: PostgresView) -> str:
     if VIP_MANAGER in view.etcd.cluster.client_kinds:
         return "vip-manager 5.0 drops the virtual IP all the same, so use the primary's own address"
-    # A vip-manager may share Patroni's login, as it does on Pigsty.
+    # Warn even if no vip-manager is declared, because one may share Patroni's login, as on Pigsty.
     return "A virtual IP that depends on etcd may be gone all the same"
 
 
 def alarm_findings(view: PostgresView) -> Iterator[StatusFinding]:
-    """Report that Patroni cannot write."""
+    """Report that the alarm NOSPACE keeps Patroni from writing its keys."""
     if view.is_full and view.reading.scopes:
         yield StatusFinding(
             NO_WRITES,

@@ -82,8 +82,8 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]
         retire = _advise_on_retirement(scope, view) if kind is NO_MEMBERS else NO_REMEDY
         yield StatusFinding(kind, problem, remedy, scope.name, alternative=retire)
     if scope.has_pause:
-        # If Patroni resumes while the primary is cut off, a replica promotes itself to a second
-        # primary.
+        # Advise a check before the resume. If Patroni resumes while the primary is cut off, a
+        # replica promotes itself to a second primary.
         resume = "once `patronictl list` shows every member and the Leader, "
         resume += view.advise_patronictl(scope, "patronictl resume")
         problem = "it is paused, so Patroni neither demotes nor promotes a server"
@@ -162,8 +162,8 @@ def _advise_on_retirement(scope: Scope, view: PostgresView) -> Remedy:
     if not re.fullmatch(r"[\w./-]{1,200}", scope.prefix):
         advice = "only if the scope is retired for good, delete it with `patronictl remove`"
         return by_hand(Action.DECIDE, advice)
-    # If other scopes are below the prefix, delete only the `initialize` key. Without that system
-    # ID, this scope is not listed.
+    # If other scopes are below the prefix, delete only the `initialize` key, so that their keys
+    # stay. That key holds the system ID, without which the status does not list this scope.
     is_shared = sum(each.prefix.startswith(scope.prefix) for each in view.reading.scopes) > 1
     keys = f"{scope.prefix}initialize" if is_shared else f"--prefix {scope.prefix}"
     delete = view.command(f"etcdctl del {keys}")

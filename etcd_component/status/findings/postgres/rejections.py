@@ -1,4 +1,4 @@
-"""Findings on the rejections in etcd's log that concern a scope."""
+"""Findings on the logins, TLS handshakes and writes of a scope that etcd logs as rejected."""
 
 from collections.abc import Iterator, Sequence
 
@@ -109,7 +109,8 @@ def _describe(alike: Sequence[Rejection], scope: Scope, view: PostgresView) -> s
         return f"the user {last.client} may not write the scope's keys"
     if last.client == ROOT or last.client in view.access.users:
         return f"logins of {last.client} are rejected, because the password is wrong"
-    # Print only a name that contains the scope's. Any other may be a password in the wrong field.
+    # Print the user name only if it contains the scope's name. Any other name may be a password
+    # that was put into the wrong field.
     is_name = scope.name in last.client.split("-") or scope.name == last.client
     user = f"the unknown user {last.client}" if is_name else "an unknown user"
     return f"logins of {user} are rejected, as after a client was renamed or removed"
