@@ -1,4 +1,8 @@
-"""The handling of one delivery request on a server, from the first inspection to the report."""
+"""The handling of one request on a server that runs a client of etcd, such as Patroni.
+
+A delivery writes the client's certificates, login and endpoints, and reloads the programs that read
+them. A request may also ask for a report only.
+"""
 
 from __future__ import annotations
 
@@ -42,10 +46,16 @@ class _Target(NamedTuple):
 
 
 class Visit:
-    """The work for one client. It inspects again after each change, and reports what it sees."""
+    """The handling of one client's request on this server.
+
+    The server is inspected again after each change, so the report shows what is really there.
+    """
 
     def __init__(self, request: DeliveryRequest, siblings: Collection[str] = ()) -> None:
-        """Inspect the server. `siblings` are its other clients. Raises Refusal, OSError."""
+        """Inspect the server. Raises Refusal, OSError.
+
+        `siblings` are the names of the other clients on this server.
+        """
         self._request, self._siblings = request, siblings
         self._errors: list[str] = []
         self._written: list[str] = []
@@ -53,7 +63,10 @@ class Visit:
         self._observe()
 
     def run(self) -> DeliveryReport:
-        """Do what the request's mode allows. Raises Refusal, OSError."""
+        """Inspect, write or reload, as the request's mode says, and return the report.
+
+        Raises Refusal, OSError.
+        """
         if self._request.mode != LOOK:
             self._deliver()
         # Probe first, so that the report's test logins begin with a member that answers.
@@ -110,9 +123,9 @@ class Visit:
                 ]
 
     def _remove_unused_sets(self) -> None:
-        """Delete the replaced file sets, which hold old private keys and passwords.
+        """Delete the replaced versions of the client's files, which hold old keys and passwords.
 
-        This includes the sets that an interrupted visit has left.
+        This includes the versions (sets) that an interrupted run has left.
         """
         is_unfinished = self._outdated_paths() or any(each.error for each in self._targets)
         in_doubt = any(changes.may_have_proxies(self._request, each) for each in self._survey.ours)
@@ -183,7 +196,8 @@ class Visit:
             for each in self._targets
             if each.found
         ]
-        # A login costs etcd a hash of the password, so the same one is not tried twice.
+        # Each login makes etcd hash the password. So reuse the first program's test login if the
+        # delivered files have the same settings.
         settings = reporting.describe_directory(replace(request, tries_login=False), first)
         if programs and not (settings.differs or programs[0].settings.differs):
             settings = programs[0].settings

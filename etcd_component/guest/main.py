@@ -1,4 +1,7 @@
-"""The guest's entry point, which reads requests from standard input and prints their reports."""
+"""The entry point of the guest, the program that manages clients' files on their servers.
+
+It reads requests from standard input, and prints a report for each as JSON.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,10 @@ def main() -> None:
 
 
 def serve(requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
-    """Return the reports. One client's failure does not affect the next."""
+    """Handle the requests, and return a report for each, in order.
+
+    A failure is recorded in that request's report, and does not affect the other requests.
+    """
     names = {request.client for request in requests}
     return [
         _serve_one(request, names - {request.client, *request.former_names}) for request in requests

@@ -49,14 +49,16 @@ def write(edit: FileEdit, *, changes_settings: bool) -> None:
             else:
                 safe_files.replace(inside / real.name, edit.after)
             if changes_settings:
-                # Touch again, since the program may have started before the edit.
+                # Touch again, so that a program which started between the first touch and the edit
+                # counts as outdated.
                 _timestamp_path(real).touch()
 
 
 def timestamp_files(path: Path) -> list[Path]:
-    """Return the files whose modification times show when the guest last changed the settings.
+    """Return the files whose modification times show when the settings in `path` were edited.
 
-    Release 0.7 wrote no timestamp file, but rewrote the backup copy at each edit.
+    They are the timestamp file and the backup copy. Release 0.7 wrote no timestamp file, but
+    rewrote the backup copy at each edit.
     """
     return [_timestamp_path(path), Path(f"{os.path.realpath(path)}{COPY}")]
 

@@ -1,4 +1,4 @@
-"""Seeing that other processes read files, with inotify(7)."""
+"""Detection, with inotify(7), that other processes read certain files."""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
-"""The files of a client, which are replaced together and atomically.
+"""Atomic replacement of all files of a client, such as its certificate, key and CAs.
 
-Each name is a link to `.current/NAME`, and `.current` is a link to the directory of one whole set.
+A set is a directory with one version of all these files. Each file NAME is a link to
+`.current/NAME`, and `.current` is a link to the active set, so replacing that one link switches all
+files.
 """
 
 from __future__ import annotations
@@ -27,8 +29,9 @@ def is_linked(path: Path) -> bool:
 
 
 def install(directory: Path, files: Mapping[str, File], test: Callable[[Path], None]) -> None:
-    """Replace the set, unless `test` raises for the new one. Raises OSError, Refusal.
+    """Write `files` as a new set, and activate it. Raises OSError, Refusal.
 
+    `test` is first called with the directory of the new set, and may raise to prevent the switch.
     After a failure or a kill, either all files have their old content or all have their new
     content. Other files in the directory are kept. The old set is kept until `remove_unused`.
     """
@@ -42,7 +45,8 @@ def install(directory: Path, files: Mapping[str, File], test: Callable[[Path], N
             # refuse to follow them to files of another owner.
             own = {name for name in linked if (inside / name).lstat().st_uid == os.getuid()}
             if unlinked := sorted(files.keys() - own):
-                # A plain file becomes a link to its own content first, which no reader notices.
+                # First turn each plain file into a link to a copy of its current content. Readers
+                # notice no change, and the last step can then switch all files at once.
                 with _staged(inside, former) as copy:
                     _activate(inside, copy)
                 for name in unlinked:
@@ -88,7 +92,7 @@ def _is_unused(path: Path) -> bool:
 
 
 def list_unused(directory: Path) -> list[Path]:
-    """Return the sets that were replaced, or that a killed visit has left."""
+    """Return the sets that were replaced, or that a killed run has left behind."""
     return [*filter(_is_unused, directory.glob(f"{_SET}*"))]
 
 

@@ -137,7 +137,7 @@ def replace(path: Path, content: File | Path, *, modified: float | None = None) 
 
 
 def overwrite(path: Path, file: File) -> None:
-    """Write into an `opened` text file, which keeps its inode. Raises OSError.
+    """Overwrite an `opened` text file in place, so that it keeps its inode. Raises OSError.
 
     A full disk or a kill leaves the former text or the new one, at worst with empty lines after it.
     """

@@ -1,4 +1,7 @@
-"""Editing of single keys in a YAML text, preserving all other bytes. No error quotes the text."""
+"""Editing of single keys in a YAML text, preserving all other bytes.
+
+No error message quotes the text, because it may contain passwords.
+"""
 
 from __future__ import annotations
 
@@ -211,8 +214,8 @@ def _add_key(text: str, mapping: _Node, path: Sequence[str], value: Any) -> str:
     lines = "".join(f"{indent}{'  ' * depth}{key}:" for depth, key in enumerate(path))
     *_, last = mapping.walk()
     if last.is_block_scalar and not re.search(r"\S\n\Z", last.event.value):
-        # Insert the key first: a line after this block scalar would change its trailing line
-        # breaks.
+        # Insert the key at the start of the mapping, because a line after this block scalar would
+        # change the scalar's trailing line breaks.
         at = mapping.children[0].start
         return f"{text[:at]}{lines.lstrip()} {_flow(value)}{indent}{text[at:]}"
     at = _line_end(text, mapping.end)

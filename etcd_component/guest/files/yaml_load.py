@@ -1,4 +1,7 @@
-"""Reading a program's YAML. An error names the line and the cause, and never quotes the text."""
+"""Parsing of the YAML configuration of a program such as Patroni.
+
+An error names the line and the cause, but never quotes the text, which may contain passwords.
+"""
 
 from __future__ import annotations
 
@@ -93,5 +96,5 @@ def section(values: Any, *path: str) -> dict[str, Any]:
 
 
 def line_number(text: str, at: int) -> int:
-    """Return the number of the line that has this character."""
+    """Return the number of the line that contains the character at index `at`."""
     return text.count("\n", 0, at) + 1

@@ -1,7 +1,8 @@
 """Notes on which settings a running Patroni has loaded. Patroni itself does not reveal them.
 
-The notes are kept in /run. There they outlast an interrupted update, need no free disk space, and
-disappear at a reboot, like the processes that they describe.
+A note is a JSON file about one process. The notes are kept in /run, where they outlast an
+interrupted update, need no free disk space, and disappear at a reboot, like the processes that they
+describe.
 """
 
 from __future__ import annotations
@@ -53,7 +54,8 @@ def recall(found: ProgramConfiguration, process: Process) -> Loaded:
 def is_unchanged(config: Path | None, process: Process) -> bool:
     """Return whether the configuration files are unchanged since the process loaded them.
 
-    The reference is the process's note, or its start time if it has no note.
+    The files' change times are compared with those in the process's note, or with the process's
+    start time if it has no note.
     """
     note = json_object(files.read_text(_note_path(process)))
     try:
@@ -123,7 +125,10 @@ def remember(
 
 
 def change_times(found: ProgramConfiguration) -> list[float]:
-    """Return the ctime of each file, and of each link to one. No tool can set a ctime."""
+    """Return the ctime of each configuration file, and of each link that leads to such a file.
+
+    The ctime is used because, unlike the mtime, no tool can set it.
+    """
     return _file_times(found.texts)
 
 
@@ -171,7 +176,10 @@ def _note_path(process: Process) -> Path:
 
 @contextlib.contextmanager
 def locked() -> Iterator[None]:
-    """Hold the lock that keeps other visits from changing anything. Raises Refusal, OSError."""
+    """Hold the lock that keeps concurrent updates from changing this server's client files.
+
+    Raises Refusal, OSError.
+    """
     DIRECTORY.mkdir(files.PRIVATE, exist_ok=True)
     descriptor = os.open(DIRECTORY, os.O_RDONLY)
     end = time.monotonic() + LOCK_SECONDS

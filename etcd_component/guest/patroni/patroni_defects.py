@@ -62,7 +62,7 @@ def _find_unusable_etcd_settings(found: ProgramConfiguration) -> Iterator[str]:
             f"{title} forgets a login within `{key}` after its start. Fix: replace `{key}` in"
             f" {_source(found, key)} by `hosts`, `protocol`, `username` and `password`"
         )
-    # Beside `url`, Patroni takes `hosts` unparsed, as a list of URLs.
+    # If `url` is set too, Patroni does not parse `hosts`, so `hosts` must be a list of URLs.
     hosts = etcd.get("hosts") or []
     are_urls = isinstance(hosts, list) and all("://" in str(each) for each in hosts)
     if key == "url" and etcd.get(key) and not are_urls:
@@ -77,8 +77,8 @@ def _find_missing_settings(found: ProgramConfiguration, keys: str) -> Iterator[s
         if namespace:
             lines = f"`scope: {json.dumps(scope)}` and `namespace: {json.dumps(namespace)}`"
         yield f"{title} cannot start without a scope. Fix: add {lines} at the top level of {config}"
-    # Require a name only beside `postgresql`. A configuration directory may so far hold only the
-    # delivered file, which has neither.
+    # Require a name only if there is a section `postgresql`. A configuration directory may so far
+    # hold only the file that an update has written, which has neither.
     if not found.name and "postgresql" in found.values:
         yield f"{title} cannot start without a name. Fix: add `name` at the top level of {config}"
 

@@ -1,4 +1,4 @@
-"""The settings that Patroni takes from its environment, as far as they concern a delivery."""
+"""The settings that Patroni takes from its environment and that affect its use of etcd."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _BOOLEANS = {
 
 
 def layers(environment: Mapping[str, str]) -> Iterator[tuple[str, dict[str, Any]]]:
-    """Yield each variable that Patroni reads, with its setting."""
+    """Yield the name of each variable that Patroni reads, and its value as nested settings."""
     for name, text in environment.items():
         setting = name.removeprefix("PATRONI_").lower()
         is_read = _EVEN_IF_EMPTY.fullmatch(setting) or (text and _UNLESS_EMPTY.fullmatch(setting))

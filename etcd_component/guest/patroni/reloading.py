@@ -1,8 +1,9 @@
-"""Reloading of Patroni, with proof that it has loaded its login.
+"""Reloading of Patroni, with proof that it has loaded its etcd login.
 
-SIGHUP only sets a flag. Before its next cycle, Patroni reads its files, rewrites PostgreSQL's, runs
-`pg_ctl reload`, and stores the login last. An error on the way skips the rest, and the log may be
-turned off. The proof is therefore that the files of these steps are opened, in this order.
+SIGHUP only sets a flag. Before its next cycle, Patroni reads its configuration, rewrites
+PostgreSQL's configuration, runs `pg_ctl reload`, and stores the login last. An error on the way
+skips the remaining steps, and Patroni's log may be turned off. So inotify provides the proof: the
+files that these steps read must be read in this order.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from etcd_component.shared.protocol.delivery import RELOAD_SECONDS
 from etcd_component.shared.values.json_object import json_object
 
 SETTLE_SECONDS = 1.5
-"""The wait after the files were read.
+"""The wait after all watched files were read, so that Patroni has stored the login.
 
 Patroni sleeps for a second between reloading PostgreSQL and storing the login.
 """

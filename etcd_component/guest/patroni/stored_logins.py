@@ -94,7 +94,7 @@ def _login(request: DeliveryRequest, key: str, found: ProgramConfiguration) -> t
 
 
 def _closes_again(account: UnixAccount, access: ConnectionSettings) -> bool:
-    """Return whether a second handshake fails too.
+    """Return whether a second TLS handshake fails too, which shows a rejected certificate.
 
     A member closes every connection that has a revoked certificate, whereas a member that is
     stopping closes only one.

@@ -23,7 +23,7 @@ class TlsPaths(NamedTuple):
 
 
 class ConnectionSettings(NamedTuple):
-    """Endpoints, files and login."""
+    """The endpoints, TLS files and login with which a program connects to etcd."""
 
     urls: tuple[str, ...] = ()
     paths: TlsPaths = TlsPaths()
@@ -44,8 +44,9 @@ class ConnectionSettings(NamedTuple):
 def from_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
     """Parse the section `etcd3` as Patroni does. Raises ValueError for an invalid URL.
 
-    An empty key with which Patroni cannot start is skipped, so that an edit can delete it. A user
-    or password that Patroni cannot send to etcd is skipped too.
+    A setting with an empty value is skipped even if Patroni cannot start with it, so that an update
+    can still edit the file and delete that setting. A user or password that Patroni cannot send to
+    etcd is skipped too.
     """
     user, password = etcd.get("username"), etcd.get("password")
     hosts, port = etcd.get("hosts") or [], etcd.get("port") or _PORT
@@ -55,7 +56,8 @@ def from_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
     if url := etcd.get("proxy", etcd.get("url")):
         parts = urlsplit(str(url))
         hosts, port = [str(url)], _PORT
-        # Patroni starts with the URL's login, and then replaces it by that of the section.
+        # Patroni starts with the URL's login, and then replaces it by that of the section. So a
+        # login is usable only if both are the same.
         if (parts.username, parts.password) != (user, password):
             user = password = None
     elif not hosts and (host := str(etcd.get("host") or "")):

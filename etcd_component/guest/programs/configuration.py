@@ -28,7 +28,7 @@ _WHOLE = "PATRONI_CONFIGURATION"
 
 
 class ProgramConfiguration(NamedTuple):
-    """What a program reads."""
+    """The configuration files of one Patroni or vip-manager, and the settings that result."""
 
     installation: Installation
     texts: dict[Path, str]
@@ -44,7 +44,11 @@ class ProgramConfiguration(NamedTuple):
 
     @property
     def dcs(self) -> str:
-        """The kind of the program's DCS; empty if it has none yet, or no endpoint of etcd."""
+        """The kind of the program's DCS, such as `etcd3`.
+
+        It is empty if the program has no DCS yet, or has `etcd3` without any endpoint or DNS
+        discovery.
+        """
         if self.is_patroni:
             kind = _dcs_section(self.values)
         else:
@@ -103,7 +107,10 @@ class ProgramConfiguration(NamedTuple):
 
     @property
     def former_uid(self) -> int | None:
-        """The user as which Patroni has run; None if it has never had a DCS."""
+        """The ID of the user as which Patroni has run, taken from the owner of `cache`.
+
+        None if that file is missing, as for a Patroni that has never had a DCS.
+        """
         with contextlib.suppress(OSError):
             return self.cache.lstat().st_uid
         return None
@@ -154,7 +161,10 @@ def _dcs_section(values: Mapping[str, Any]) -> str:
 
 
 def read(installation: Installation) -> ProgramConfiguration:
-    """Read the files with the rights of the program's user. Raises Refusal."""
+    """Read a program's files with the rights of its user, and return its configuration.
+
+    Raises Refusal.
+    """
     try:
         with accounts.acting_as(installation.account):
             texts = {path: accounts.read(path) for path in files_of(installation.config)}

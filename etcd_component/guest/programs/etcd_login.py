@@ -23,7 +23,7 @@ from etcd_component.shared.values.json_object import json_object
 
 _SECONDS = 4
 _failed: set[str] = set()
-"""The URLs that have failed. They are tried last, so a silent member delays a visit only once."""
+"""The URLs that have failed. They are tried last, so a silent member delays a run only once."""
 _T = TypeVar("_T")
 _Call = Callable[[str, "dict[str, Any]"], "dict[str, Any]"]
 
@@ -84,7 +84,10 @@ def cluster_ids(account: UnixAccount, access: ConnectionSettings) -> set[str]:
 
 
 def answers_without_tls(access: ConnectionSettings) -> bool:
-    """Return whether an etcd answers plain HTTP at an endpoint. This cluster never does."""
+    """Return whether an etcd answers plain HTTP at one of the endpoints.
+
+    Such an etcd is another cluster, because this cluster always requires TLS.
+    """
 
     def answers(url: str) -> bool:
         with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
@@ -145,10 +148,10 @@ def _ask(
     *,
     needs_gateway: bool = True,
 ) -> _T | None:
-    """Run `question` at the first member that answers.
+    """Run `question` at the first member that answers, and return its result.
 
-    etcd's gateway rejects a certificate that serves as the login. So without a password, only TLS
-    is tested and None is returned, unless `needs_gateway` is set.
+    A client without a password logs in with its certificate, which etcd's HTTP gateway rejects. So
+    without a password, only TLS is tested and None is returned, unless `needs_gateway` is set.
     """
     failure = errors.ApiError("it has no endpoint with https")
     with accounts.acting_as(account):

@@ -1,4 +1,7 @@
-"""Whether a program belongs to the client: by its scope, and by the etcd that it uses."""
+"""Checks of whether a Patroni or vip-manager on this server belongs to the requested client.
+
+It does if its keys are below the client's prefix, and it uses this etcd cluster.
+"""
 
 from __future__ import annotations
 
@@ -110,7 +113,7 @@ def is_this_cluster(
                 return theirs <= own
     if {*access.endpoints} & {*request.endpoints}:
         return True
-    # In parallel, because the endpoints of former members may all be silent.
+    # Try the endpoints in parallel, because those of former members may all time out.
     alone = (others._replace(urls=(url,)) for url in others.urls)
     return False if any(for_each(partial(_is_other_etcd, request), alone)) else None
 
@@ -118,7 +121,7 @@ def is_this_cluster(
 def _is_other_etcd(request: DeliveryRequest, access: ConnectionSettings) -> bool:
     """Return whether the endpoints belong to an etcd with another CA or other users.
 
-    A host name mismatch proves nothing.
+    A certificate that only fails the host name check does not count as proof of another CA.
     """
     with requested_settings(request) as ours:
         try:
@@ -153,7 +156,9 @@ def _has_used_this_cluster(request: DeliveryRequest, found: ProgramConfiguration
     certificate = accounts.read_as(account, found.access.paths.cert)
     if certificate and certificate == request.files[CERTIFICATE_FILE]:
         return True
-    # The program's password or certificate may have been replaced since it last ran.
+    # The client's password or certificate may have been replaced since the program last ran. So
+    # accept a stopped program that has the client's user and a certificate from this cluster's CAs,
+    # if this cluster has its keys.
     return (
         not is_running
         and found.access.user.partition("+")[0] in {request.client, *request.former_names}

@@ -1,4 +1,7 @@
-"""The Patronis or vip-managers of a server, running or stopped, or the unit of another client."""
+"""Discovery of the Patroni or vip-manager installations on a server, running or stopped.
+
+For a client of any other kind, only the systemd unit that the client names is looked up.
+"""
 
 from __future__ import annotations
 
@@ -17,9 +20,10 @@ from etcd_component.shared.protocol.delivery import DeliveryRequest
 PATRONI, VIP_MANAGER = "patroni", "vip-manager"
 ETC = Path("/etc")
 LINK = "zz-etcd.yml"
-"""The name of the delivered link in Patroni's configuration directory.
+"""The name of the link that an update adds to Patroni's configuration directory.
 
-Patroni reads the files in the order of their names, and later ones win, so this name sorts last.
+It leads to the file with the etcd settings. Patroni reads the files in the order of their names,
+and later ones win, so this name sorts last.
 """
 
 
@@ -104,7 +108,11 @@ def _find_unconfigured(request: DeliveryRequest, units: Sequence[Unit]) -> list[
 
 
 def _debian_units(request: DeliveryRequest) -> list[str]:
-    """Return instances such as `patroni@15-main`, which systemd forgets while they are stopped."""
+    """Return the names of Debian's template units, such as `patroni@15-main`.
+
+    They are derived from the configuration files, because systemd does not list such a unit while
+    it is stopped.
+    """
     names = sorted(file.stem for file in (ETC / PATRONI).glob("*.yml"))
     return [
         f"{request.kind}@{name}.service" for name in names if re.fullmatch(r"[\d.]+-[\w.-]+", name)
@@ -141,7 +149,8 @@ def _find_stopped(request: DeliveryRequest, units: Sequence[Unit]) -> Iterator[I
         awaits_ours = found.config == ETC / VIP_MANAGER / f"{VIP_MANAGER}.yml"
         has_files = awaits_ours or (found.config is not None and found.config.exists())
         has_key = found.flags.get("trigger-key") or any(map(variable.fullmatch, unit.environment))
-        # A unit that runs without a process of this program runs something else, or a container.
+        # Skip an active unit. It has no process of this program, so it runs something else, or a
+        # container.
         if not unit.pid and (has_files or has_key):
             yield found
 

@@ -1,4 +1,4 @@
-"""The message for a program whose keys are not those of its client."""
+"""Messages about a program whose etcd keys lie outside the prefix of its declared client."""
 
 from __future__ import annotations
 
@@ -43,7 +43,10 @@ def describe_next_start(found: ProgramConfiguration, restarted: ProgramConfigura
 
 
 def _find_differing_names(found: ProgramConfiguration, keys: str) -> list[str]:
-    """Return the setting whose correction alone would give the client's keys, or else both."""
+    """Return which of `namespace` and `scope` must change to give the client's keys.
+
+    Both are returned if changing either one alone is not enough.
+    """
     namespace, _, scope = keys.strip("/").rpartition("/")
     for name, value in (("namespace", namespace or scope), ("scope", scope)):
         if configuration.prefix({**found.values, name: value}).startswith(keys):

@@ -1,4 +1,4 @@
-"""The programs of a server, sorted into those of the client and all others."""
+"""The programs on a server, sorted into those that belong to the requested client and the rest."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from etcd_component.shared.protocol.delivery import DeliveryRequest
 
 
 class LeftAlone(NamedTuple):
-    """A program whose settings the delivery does not change."""
+    """A program whose settings an update does not change, with the reason in `problem`."""
 
     installation: Installation
     found: ProgramConfiguration | None
@@ -36,7 +36,7 @@ class ProgramSurvey(NamedTuple):
 
 
 def take(request: DeliveryRequest) -> ProgramSurvey:
-    """Find and read the programs. Raises Refusal."""
+    """Find the programs of the client's kind, and read their configurations. Raises Refusal."""
     installed = installations.find(request)
     if request.kind not in {PATRONI, VIP_MANAGER}:
         return ProgramSurvey([], [], next(iter(installed), None))

@@ -1,1 +1,1 @@
-"""The steps of a delivery: place the files, decide the changes, write them, and report."""
+"""The steps that put a client's files on a server: choose a place, plan, write and report."""

@@ -1,4 +1,7 @@
-"""What a delivery would change for one program, decided before anything is written."""
+"""Planning of the writes that give one program its client's certificates, login and endpoints.
+
+Writing these files is called a delivery. This module only reads the server, and writes nothing.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +50,7 @@ class Changes(NamedTuple):
 
 
 def wanted_access(request: DeliveryRequest, place: Placement) -> ConnectionSettings:
-    """Return the connection settings that the request's files specify at a placement."""
+    """Return the connection settings that a program has once the files are in `place`."""
     return ConnectionSettings(
         identity.urls(request),
         place.paths,
@@ -213,7 +216,10 @@ def _missing_link(
 
 
 def _linked_text(found: ProgramConfiguration, link: Path, text: str) -> str:
-    """Return the delivered file without a scope or namespace that would replace Patroni's own."""
+    """Return the text of the delivered `patroni.yml` that Patroni reads through `link`.
+
+    A scope or namespace that would replace Patroni's own is left out.
+    """
     if link.name == LINK and link in found.texts:
         return texts.with_settings(PATRONI_FILE, found.texts[link], text, link)
     ours = yaml_load.load(text, link)
@@ -225,15 +231,19 @@ def _linked_text(found: ProgramConfiguration, link: Path, text: str) -> str:
 
 
 def _scope_settings(found: ProgramConfiguration, offered: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the settings that decide a Patroni's keys.
+    """Return the settings from which Patroni's key prefix is computed.
 
-    Only a new Patroni takes missing settings from `offered`.
+    A Patroni that has a DCS and a scope keeps its own settings. A new Patroni takes the missing
+    ones from `offered`, the settings that are being delivered.
     """
     return found.values if found.dcs and found.keys else {**offered, **found.values}
 
 
 def _check_user(other: ProgramConfiguration, place: Placement) -> None:
-    """Refuse to give another program's private key to a user that the program does not run as."""
+    """Raise Refusal if `other` reads the private key in `place`, but runs as another user.
+
+    The key will belong to the owner of `place`, so only that user and root could read it.
+    """
     user = other.installation.account
     is_shared = safe_files.is_same(other.access.paths.key, place.paths.key)
     if is_shared and user.uid not in {0, place.owner.uid}:

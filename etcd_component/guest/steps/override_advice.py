@@ -1,8 +1,9 @@
-"""Advice on removing settings that override the delivered ones.
+"""Advice on removing the variables, flags or files that override the settings from an update.
 
-An update writes no file with which the running program could not log in. The file may therefore
-still be wrong while a variable overrides it, and a program that restarts without the variable would
-exit.
+An update writes no file with which the running program could not log in. So while a variable
+overrides the program's file, that file may still be wrong, and the program would exit if it
+restarted without the variable. The advice therefore has the user correct the file before any
+restart.
 """
 
 from __future__ import annotations
@@ -25,7 +26,10 @@ _SCOPE_VARIABLES = (
 
 
 def advise(found: ProgramConfiguration, overrides: Sequence[str]) -> str:
-    """Return the problem of a program with these overriding files, variables and flags."""
+    """Return a message that names the overriding sources, and the steps to remove them.
+
+    `overrides` are the names of files, variables and flags.
+    """
     steps = _list_steps(found, overrides)
     if not found.texts:
         steps.insert(0, "give it a configuration file")

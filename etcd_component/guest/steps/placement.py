@@ -1,4 +1,8 @@
-"""Where a client's files belong on this server, and who owns them."""
+"""The choice of the directory, file names and owner for a client's files on this server.
+
+A marker file in the directory names the client that owns the files, so that two clients do not
+overwrite each other's.
+"""
 
 from __future__ import annotations
 
@@ -55,7 +59,7 @@ class Placement(NamedTuple):
 
 
 def marker(request: DeliveryRequest) -> str:
-    """Return the text of the marker file, which names the client that owns a set."""
+    """Return the text of the marker file, which names the cluster and the client."""
     return json.dumps({key: getattr(request, key) for key in ("cluster", "client", "kind", "keys")})
 
 
@@ -99,7 +103,9 @@ def _directory_in_use(request: DeliveryRequest, found: ProgramConfiguration) -> 
         return None
     account = found.installation.account
     if (cert.name, key.name) == USUAL_NAMES[1:]:
-        # The program's user may edit these paths, and must not choose where root writes.
+        # The program's user can edit the configured paths, and must not be able to make root write
+        # anywhere. So accept the directory only if that user owns it or can read the key, or if it
+        # already has delivered files.
         signs = (cert.parent / name for name in (file_set.CURRENT, f"{request.kind}.yml"))
         is_own = cert.parent.is_dir() and cert.parent.stat().st_uid == account.uid
         is_known = is_own or any(map(os.path.lexists, signs)) or accounts.read_as(account, key)
@@ -252,7 +258,10 @@ def _other_client(
 
 
 def _is_used_by_patroni(request: DeliveryRequest, place: Placement) -> bool:
-    """Return whether Patroni has its files there, which vip-manager often shares."""
+    """Return whether Patroni has its files in `place`.
+
+    That is common for a vip-manager, which is often set up to read Patroni's certificates.
+    """
     if (place.directory / "patroni.yml").exists():
         return True
     if any(map(os.path.exists, place.paths)):

@@ -19,11 +19,16 @@ _AFTER_CONNECTING = (errors.HandshakeFailed, errors.ConnectionLost, errors.Answe
 
 
 def probe(request: DeliveryRequest, survey: ProgramSurvey, place: Placement) -> tuple[Probe, ...]:
-    """Try the request's `probed_endpoints` for each program, or else with the delivered files."""
+    """Test the connections to the request's `probed_endpoints`, and return the results.
+
+    There is one result for each program, tested with that program's TLS files. Without a program,
+    there is one result for the client's files in `place`.
+    """
     if not request.probed_endpoints:
         return ()
     voters = tuple(f"https://{endpoint}" for endpoint in request.probed_endpoints)
-    # Several Patronis often share their files, and each silent endpoint costs a timeout.
+    # Cache the results, because several Patronis often share their files, and each silent endpoint
+    # costs a timeout.
     try_once = functools.cache(_try_endpoints)
 
     def probe_program(found: ProgramConfiguration) -> Probe:
@@ -35,7 +40,8 @@ def probe(request: DeliveryRequest, survey: ProgramSurvey, place: Placement) -> 
             uses_proxies=uses_proxies,
         )
 
-    # A Patroni whose files a delivery leaves alone still depends on our members.
+    # Include the programs that use this cluster although an update leaves their files alone,
+    # because they still depend on the members.
     left_alone = [each.found for each in survey.others if each.found and not each.is_foreign]
     if programs := [*survey.ours, *left_alone]:
         return tuple(map(probe_program, programs))

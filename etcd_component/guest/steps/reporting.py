@@ -1,4 +1,8 @@
-"""What a server has, compared with the request. Nothing secret gets into a report."""
+"""The report that compares a server's files and programs with the request.
+
+A delivery is an update's writing of the client's files on this server. Nothing secret gets into a
+report.
+"""
 
 from __future__ import annotations
 
@@ -51,7 +55,8 @@ def describe_program(
         or vip_defect,
         overrides=_overrides(request, changes, result),
         keeps_login=_keeps_login(request, changes, result),
-        # A vip-manager that has only its package's unit does not depend on the previous login.
+        # Count a stopped vip-manager without any configuration as foreign. It has only the unit
+        # that its package installed, and does not depend on the previous login.
         is_foreign=not (found.is_patroni or process or result.texts or found.dcs),
     )
     in_effect = found.access
@@ -67,7 +72,8 @@ def describe_program(
     else:
         program = _compare_start_time(request, changes, installation, program)
         if vip_defect:
-            # A restart would release the virtual IP, and vip-manager would not take it again.
+            # Do not restart it. That would release the virtual IP, and with these defects
+            # vip-manager would not take it again.
             program = replace(program, reload_is_due=False)
     wanted = replace(request, endpoints=changes.wanted.endpoints)
     settings = _compare_settings(
@@ -132,7 +138,7 @@ def _identify(
 def _compare_start_time(
     request: DeliveryRequest, changes: Changes, installation: Installation, program: ClientProgram
 ) -> ClientProgram:
-    """Mark a program as needing a restart if it started before the last delivery.
+    """Return `program`, marked as needing a restart if it started before the last delivery.
 
     A user's own edit of the configuration does not count.
     """

@@ -27,7 +27,10 @@ _OUR_LINE = re.compile(
 
 
 def render(request: DeliveryRequest, place: Placement) -> dict[str, str]:
-    """Return the requested texts, with the names and paths that they have in this place."""
+    """Return the texts of the requested files by file name, adapted to `place`.
+
+    The names of the TLS files, and the paths within the texts, become those of `place`.
+    """
     names = dict(zip(USUAL_NAMES, place.names))
     return {
         names.get(name, name): _substitute_paths(name, text, place)
@@ -44,7 +47,10 @@ def _substitute_paths(name: str, text: str, place: Placement) -> str:
 
 
 def is_full_patroni_config(text: str) -> bool:
-    """Return whether a `patroni.yml` is a whole configuration rather than a delivered file."""
+    """Return whether a `patroni.yml` is Patroni's whole configuration.
+
+    The file of that name which an update writes has only the settings for etcd and the scope.
+    """
     keys = ("postgresql", "restapi", "name")
     with contextlib.suppress(Refusal):
         return not yaml_load.load(text, "").keys().isdisjoint(keys)
@@ -54,9 +60,10 @@ def is_full_patroni_config(text: str) -> bool:
 def merge_with_existing(
     request: DeliveryRequest, name: str, present: str, new: str, place: Placement
 ) -> str | None:
-    """Return the new text of a file in the set, keeping what the user has added to it.
+    """Return the new text of a client's file, keeping what the user has added to it.
 
-    Return None if the existing file cannot be merged and must be replaced. Raises Refusal.
+    `present` is the text on disk. Return None if it cannot be merged and must be replaced. Raises
+    Refusal.
     """
     path = place.directory / name
     if present == new or not present.strip() or name in place.names:

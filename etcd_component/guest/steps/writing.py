@@ -1,4 +1,4 @@
-"""The writing of the changes, which happens only after a test login with the new files."""
+"""Writing a client's files on a server, after a test login with the new files has worked."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ def apply(
     found: ProgramConfiguration | None,
     affected: Sequence[tuple[ProgramConfiguration, ProgramConfiguration]],
 ) -> None:
-    """Write the set of files, and then the settings that refer to it. Raises Refusal, OSError.
+    """Write the client's files, then the settings that refer to them. Raises Refusal, OSError.
 
     Between the two writes, a program has the new certificate with its old login, which etcd
-    accepts. `affected` holds each program of the client, before and after the change, because they
-    may share these files.
+    accepts. `affected` holds the configuration of each of the client's programs before and after
+    the change, because several programs may share these files.
     """
     running = [
         (before, memory.recall(before, process), before.access.login != after.access.login)
@@ -76,12 +76,13 @@ def _verify_new_files(
         )
     )
     if not (is_read or Path(place.paths.key).exists()):
-        return  # Nothing uses the first set yet, and etcd may not be reachable yet.
+        return  # Skip the test: nothing uses these first files, and etcd may not be reachable yet.
     account, keys, former = place.owner, request.keys, changes.wanted
     access = changes.wanted
     if found and result and is_read:
         account, keys, former = found.installation.account, result.keys or keys, found.access
-        # Endpoints or a login that the delivery cannot change must not block a new certificate.
+        # Test with the program's own endpoints and login only if this update changes its settings.
+        # Otherwise wrong values, which the update cannot correct, would block a new certificate.
         if result.access != found.access:
             access = result.access._replace(urls=result.access.urls or access.urls)
     new = {os.path.realpath(path): str(staged / Path(path).name) for path in place.paths}

@@ -17,7 +17,7 @@ from etcd_component.guest.system.processes import Process
 
 
 def is_mounted(file: Path) -> bool:
-    """Return whether any process has this file as a mount of its own.
+    """Return whether this single file is bind-mounted in the mount namespace of any process.
 
     `file` must not be a link.
     """

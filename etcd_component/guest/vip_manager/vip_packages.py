@@ -20,7 +20,10 @@ _SAMPLE = {
 
 
 def advise_on_sample(found: ProgramConfiguration, trigger_key: str) -> str:
-    """Describe which lines of upstream's sample must be deleted; empty if the file has none."""
+    """Describe which lines of the package's sample configuration must be deleted.
+
+    The result is empty if the program's file has none of the values in `_SAMPLE`.
+    """
     keys = [key for key, value in _SAMPLE.items() if found.values.get(key) == value != trigger_key]
     if found.is_patroni or (found.installation.process and ENDPOINTS not in keys):
         return ""

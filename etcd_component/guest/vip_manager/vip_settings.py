@@ -1,4 +1,4 @@
-"""How vip-manager reads its file, variables and flags, and how the delivery edits that file.
+"""How vip-manager reads its file, variables and flags, and how an update edits that file.
 
 vip-manager ignores the case of keys. Releases before 5.0 also read deprecated names, and exit at
 startup if a deprecated name and its new name disagree.
@@ -56,7 +56,11 @@ def key_of(name: object) -> str:
 
 
 def find_spelling(text: str, key: str) -> str:
-    """Return the name under which a valid file has a key, which may be a former name."""
+    """Return the name under which a valid configuration text has `key`.
+
+    That may be a deprecated name. If the text has the key never or several times, `key` is
+    returned.
+    """
     names = [str(each.name) for each in _parse_file(text, "") if each.key == key]
     return names[0] if len(names) == 1 else key
 
@@ -65,9 +69,10 @@ def layers(installation: Installation, texts: Mapping[Path, str]) -> dict[str, d
     """Return the settings of each source, under their present names. Raises Refusal."""
     settings = [*_settings(installation, texts)]
     ignored = [
-        # A running process that has both names uses the new one. For a stopped one, the deprecated
-        # name shows which cluster it belongs to, because release 0.7 of this project added the new
-        # name without checking the deprecated one.
+        # Of a deprecated name and its new name that conflict, ignore one. A running process uses
+        # the new name. For a stopped one, the deprecated name shows which cluster it belongs to,
+        # because release 0.7 of this project added the new name without checking the deprecated
+        # one.
         former if installation.process or new.key not in {TYPE, TRIGGER, ENDPOINTS} else new
         for former, new in _conflicts(settings)
     ]
@@ -105,7 +110,10 @@ def _conflicts(settings: list[_Setting]) -> list[tuple[_Setting, _Setting]]:
 
 
 def _settings(installation: Installation, texts: Mapping[Path, str]) -> Iterator[_Setting]:
-    """Yield all settings, lowest precedence first. An empty flag counts, an empty variable not."""
+    """Yield all settings, lowest precedence first.
+
+    A flag with an empty value is included, but a variable with an empty value is not.
+    """
     for path, text in texts.items():
         if path.suffix not in {".yml", ".yaml", ".json"}:
             raise Refusal(
