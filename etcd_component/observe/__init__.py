@@ -1,1 +1,1 @@
-"""Observations of machines and files that a preview or an update makes before it registers."""
+"""What a preview or an update reads from machines and files before it registers resources."""

@@ -1,4 +1,7 @@
-"""Observation of nodes over SSH and of members over TLS, in parallel to the rest of a preview."""
+"""The search for drift and health problems, in the background of a preview.
+
+Nodes are inspected over SSH, and members are queried over TLS.
+"""
 
 import tempfile
 import threading
@@ -28,9 +31,12 @@ from etcd_component.status.results import Observation, Report
 from etcd_component.status.survey import query_members, ssh_ports
 
 SECONDS: Final = 4.0
-"""The observation's time limit if all members answer, unless the preview itself takes longer."""
+"""How long a preview waits for the observation, counted from the observation's start.
+
+The constants below extend this limit.
+"""
 GRACE: Final = 0.3
-"""The extra time if the rest of the preview has taken longer than `SECONDS`."""
+"""The least time that `reports` waits, even if `SECONDS` have already passed."""
 _CONNECT_SECONDS: Final = 2
 """The timeout for connecting to a node."""
 _REQUEST_SECONDS: Final = 1.5
@@ -126,7 +132,8 @@ class DriftObserver:
         try:
             node = client.prepare(login, directory, dial_seconds=_CONNECT_SECONDS)
             if login.uses_openssh:
-                # The wait for a dead connection must not use up the time of a new one.
+                # Drop a dead shared SSH connection first, and extend the deadline afterwards, so
+                # that the wait for it does not use up the time of the new login.
                 sharing.drop_if_dead(login, _CONNECT_SECONDS)
                 seconds = SECONDS + _PROXY_SECONDS * route.is_proxied(login)
                 seconds += sudo_password.SECONDS * sudo_password.is_usable(login)
@@ -208,7 +215,8 @@ def _start_thread(target: Callable[..., None], *arguments: Any) -> threading.Thr
             target(*arguments)
         except RuntimeError:
             log_ignored()
-            # No thread can be started any more once the program ends.
+            # Once the program is ending, starting a thread raises RuntimeError. Ignore the error
+            # only then.
             if threading.main_thread().is_alive():
                 raise
 

@@ -1,4 +1,7 @@
-"""The command line of the `pulumi` that runs this program, which Pulumi does not pass on."""
+"""Finding the command line of the `pulumi` process that runs this program.
+
+Pulumi does not pass its options on to the program, so they are read from the process list.
+"""
 
 import os
 from collections.abc import Iterable, Mapping, Sequence
@@ -24,10 +27,11 @@ class Invocation:
 
 
 def invocation(project: Path, inline_stack: str = "") -> Invocation:
-    """Find the `pulumi` that runs this program among the parent processes.
+    """Return the command line and working directory of the `pulumi` that runs this program.
 
-    Without /proc, it is assumed to run in `project`. An inline program is the parent of its
-    `pulumi` instead, and passes its stack's full name as `inline_stack`.
+    That process is normally a parent. For an inline program of the Automation API it is a child,
+    and the caller passes the stack's full name as `inline_stack`. Without /proc, the directory is
+    assumed to be `project`.
     """
     processes = dict(children()) if inline_stack else {}
     arguments = _find_inline_runner(inline_stack, processes.values()) if inline_stack else ()
@@ -50,7 +54,10 @@ def config_file(project: Path) -> Path | None:
 
 
 def to_replace(arguments: Sequence[str], environment: Mapping[str, str]) -> tuple[str, ...]:
-    """Return the URNs, or URN patterns, to replace. The program of release 0.2 calls this."""
+    """Return the URNs, or URN patterns, that the command line asks Pulumi to replace.
+
+    The function is kept because the Pulumi program of release 0.2 calls it.
+    """
     return PulumiCommandLine.parse(arguments, environment).replaced
 
 

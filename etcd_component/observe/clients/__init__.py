@@ -1,1 +1,1 @@
-"""Observations of clients: Patroni's keys, the members that it knows, and the servers."""
+"""Observations of etcd's clients: Patroni's keys, its known endpoints, and clients' servers."""

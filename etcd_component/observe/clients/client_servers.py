@@ -1,4 +1,7 @@
-"""A review's read-only inspection of the servers of clients with `hosts`."""
+"""Read-only inspection of the machines that run etcd's clients, for the checks before an update.
+
+A client lists these servers in `hosts`.
+"""
 
 import threading
 import time
@@ -24,7 +27,10 @@ Seen = dict[str, dict[str, dict[str, DeliveryReport]]]
 
 
 def observe(stack: StackPlan) -> Seen:
-    """Inspect the servers of the clusters whose edit may invalidate what those servers use."""
+    """Inspect the servers of each cluster whose edit may end a login, certificate or CA in use.
+
+    Nothing is inspected while the configuration has values that Pulumi does not know yet.
+    """
     if stack.configuration.unknown:
         return {}
     look = _Look(filter(early_edits.needs_inspection, stack.clusters), tries_login=True)
@@ -33,7 +39,10 @@ def observe(stack: StackPlan) -> Seen:
 
 
 class PreviewLook:
-    """A background inspection of the remaining servers in a preview, to find outdated ones."""
+    """A background inspection in a preview, which finds servers with outdated files.
+
+    It skips the clusters whose servers `observe` has already inspected.
+    """
 
     def __init__(self, stack: StackPlan) -> None:
         """Start the inspection."""
@@ -114,7 +123,10 @@ class _Look:
 
 
 def recorded_bundle(plan: ClusterPlan, client: Client) -> ClientBundle:
-    """Return what the last update had to deliver. A new client has no credentials yet."""
+    """Return a client's credentials and endpoints as the state has them from the last update.
+
+    For a new client, the credentials are empty.
+    """
     previous, cluster = plan.previous, plan.cluster
     identity = previous.pki.certificate(resource_names.client(cluster.name, client.name)).identity
     password = next(iter(previous.access.possible_passwords(client.user.name)), "")

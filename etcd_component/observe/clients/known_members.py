@@ -1,4 +1,7 @@
-"""Queries to the nodes about how long Patroni has been able to discover their members."""
+"""Queries to the nodes about how long Patroni has been able to discover their members.
+
+Before members leave, an update waits until Patroni has had time to discover the remaining ones.
+"""
 
 from collections.abc import Mapping, Sequence
 from concurrent.futures import Future

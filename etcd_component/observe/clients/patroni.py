@@ -1,4 +1,4 @@
-"""The reading of Patroni's keys for the checks, in the clusters where the edit could matter."""
+"""Reading Patroni's keys for the checks before an update, where the edit could affect Patroni."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -19,7 +19,11 @@ from etcd_component.status.discovery import patroni_scopes
 
 
 def observe(stack: StackPlan) -> dict[str, PatroniView]:
-    """Read Patroni's keys in the managed clusters that need it and were not read before."""
+    """Return Patroni's keys by cluster name, reading those that the checks need.
+
+    Clusters that were read before are not read again. For a cluster that is being adopted, see
+    `read_before_adoption`.
+    """
     seen = {**stack.observed.patroni}
     if stack.configuration.unknown:
         return seen
@@ -35,7 +39,10 @@ def observe(stack: StackPlan) -> dict[str, PatroniView]:
 
 
 def read_before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniView:
-    """Read a cluster through the node of a member that is still to be adopted."""
+    """Read Patroni's keys through the node of a member that is still to be adopted.
+
+    `waiting` holds these members by instance name.
+    """
     instance = min(
         (each for each in cluster.present if each.name in waiting), key=lambda each: each.learner
     )

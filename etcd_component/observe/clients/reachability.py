@@ -1,4 +1,7 @@
-"""The last check before voters leave: which voters the database servers reach, and who leads."""
+"""The last check before voters leave: which voters each database server can reach.
+
+Patroni's keys are read too, because they show which server is the primary.
+"""
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace

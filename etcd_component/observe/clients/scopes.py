@@ -1,4 +1,4 @@
-"""The reading of Patroni's scopes for a review or a destroy."""
+"""Reading Patroni's scopes from etcd, for the checks before an update or a destroy."""
 
 from dataclasses import replace
 
@@ -13,7 +13,10 @@ from etcd_component.status.collect import desired, scopes
 
 
 def read_before_update(stack: StackPlan, plan: ClusterPlan) -> ScopesReading:
-    """Return the scopes that the checks have seen, also in an adoption, or else read them now."""
+    """Return Patroni's scopes as they were before the update changed anything.
+
+    The reading of the earlier checks, or of an adoption's inspection, is reused if there is one.
+    """
     seen = stack.observed.patroni.get(plan.cluster.name)
     return seen.reading if seen else read(plan.previous, plan.cluster)
 

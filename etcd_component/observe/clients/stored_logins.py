@@ -1,4 +1,8 @@
-"""A review's test of Patroni's stored logins, before an update invalidates its tokens."""
+"""The test, before an update, of whether each running Patroni could log in to etcd again.
+
+Patroni keeps working with its auth token even if the password that it has stored is wrong. An
+update that invalidates the token would then cut Patroni off from etcd.
+"""
 
 import time
 from collections import defaultdict
@@ -26,9 +30,10 @@ from etcd_component.status.collect.scopes import ScopeReader
 from etcd_component.status.collect.visit import Visit, visit
 
 _CURE_SECONDS, _CURE_VISIT_SECONDS = 45, 20
-"""The time limits in an update that fixes an alarm of etcd, in seconds.
+"""The time limits for the database servers in an update that may end an alarm of etcd.
 
-The first applies to the test, and again to the correction. The second applies to each visit.
+`_CURE_SECONDS` applies to testing all logins, and again to correcting them. `_CURE_VISIT_SECONDS`
+applies to each SSH login on a server.
 """
 
 
@@ -76,9 +81,10 @@ def _plans_with_patroni(stack: StackPlan) -> list[ClusterPlan]:
 
 
 def make_visitor(seen: LoginsView) -> Visit:
-    """Return the function that visits servers.
+    """Return the function that sends requests to a database server over SSH.
 
-    In an update that fixes an alarm, its time limit starts with this call.
+    In an update that may end an alarm of etcd, all calls of that function share a time limit, which
+    starts now.
     """
     end = time.monotonic() + _CURE_SECONDS
 
@@ -168,13 +174,16 @@ def _find_down_voters(plan: ClusterPlan) -> frozenset[str]:
     voters = [each for each in cluster.members if not each.learner]
     answers = zip(voters, for_each(is_down, voters), strict=True)
     down = frozenset(each.name for each, answer in answers if answer)
-    # A quorum has just answered the reading, so if no voter accepts a login now, an election is in
-    # progress.
+    # A quorum has just answered the reading of the keys. So if no voter accepts a login now, an
+    # election is in progress, and no voter counts as down.
     return down if len(down) < len(voters) else frozenset()
 
 
 def _working_bundle(plan: ClusterPlan, client: Client) -> ClientBundle | None:
-    """Return the recorded files of a client or its former name, with the password in effect."""
+    """Return a client's recorded credentials, with a password that etcd does not reject.
+
+    The client's former names are tried too. The result is None if there is no such password.
+    """
     for name in (client.name, *plan.delivery.former_names(client.name)):
         bundle = client_servers.recorded_bundle(plan, replace(client, name=name))
         for password in plan.previous.access.possible_passwords(name) if bundle.key else ():

@@ -1,4 +1,4 @@
-"""Finds the machines and bastions that have host keys with given fingerprints."""
+"""Fetching the SSH host keys of machines and bastions whose fingerprints the user trusts."""
 
 from collections.abc import Collection, Iterable
 from dataclasses import replace
@@ -14,7 +14,7 @@ from etcd_component.ssh.errors import InspectionError
 
 
 def trusted_keys(known: Iterable[Login], trusted: Collection[str]) -> dict[tuple[str, int], str]:
-    """Return the host keys whose fingerprints are `trusted`, by the offering host and port."""
+    """Return the current host keys whose fingerprints are in `trusted`, by host and port."""
     machines = [*dict.fromkeys(known)]
     keys = _find_trusted_keys([*{each.bastion for each in machines if each.bastion}], trusted)
 
@@ -34,7 +34,8 @@ def _find_trusted_keys(hops: list[Login], trusted: Collection[str]) -> dict[tupl
 def _current_key(hop: Login) -> str | None:
     """Return the host's current key, or None if it is unknown.
 
-    The login is tried first, because sshd counts a mere key scan as a failed login.
+    A login with the known key is tried first, and the host is scanned only if its key has changed,
+    because sshd counts a key scan as a failed login.
     """
     if not hop.host_key or kind_of(logins.problem(replace(hop, sudo=False))) is not Kind.HOST_KEY:
         return hop.host_key

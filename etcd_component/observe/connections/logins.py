@@ -1,6 +1,7 @@
-"""Tests of whether a recorded SSH login still works, and which current login replaces it.
+"""Tests of whether an SSH login in the state still works, and which current login replaces it.
 
-Pulumi runs a deletion with the login in the state, and a program cannot give it another.
+Pulumi deletes a resource with the login that the state has for it, and the program cannot supply
+another. An outdated login therefore makes the deletion fail.
 """
 
 import re
@@ -97,8 +98,9 @@ def explain_outdated(recorded: Login, today: Iterable[Login], state: Collection[
     if sudoers.is_password_failure(reason):
         return reason
     kind = failures.kind_of(reason)
-    # With OpenSSH, users fix a denial with their own keys, unless the stack's settings have
-    # changed.
+    # With the built-in SSH client, a denial means that the key in the state is wrong. With OpenSSH,
+    # users fix a denial in their own SSH setup, so the state is outdated only if another declared
+    # login works.
     has_wrong_key = kind is Kind.DENIED and not recorded.uses_openssh
     if has_wrong_key or (reason and find_successor(recorded, today, state)):
         return reason.problem if isinstance(reason, failures.Failure) else reason

@@ -11,9 +11,10 @@ from etcd_component.ssh.sudo import sudo_password
 
 
 def find_for_deletions(plan: StackPlan) -> list[OutdatedLogin]:
-    """Try the logins of the Commands that the program has not registered again.
+    """Return the outdated logins among the Commands that Pulumi is about to delete.
 
-    A machine that is off does not count: it may be back when Pulumi connects.
+    These are the Commands in the state that the program has not registered again. A machine that is
+    off does not count: it may be back when Pulumi connects.
     """
     own = {each.name for each in plan.configuration.clusters}
     deleted = [
@@ -29,7 +30,7 @@ def find_for_deletions(plan: StackPlan) -> list[OutdatedLogin]:
 
 
 def find_for_leaving_members(stack: StackPlan) -> list[OutdatedLogin]:
-    """Try the logins of the members that leave in an update which takes back a destroy."""
+    """Return the outdated logins of members that leave while an unfinished destroy is undone."""
     leaving = (
         each for plan in stack.clusters if plan.unfinished_destroy for each in plan.undeclared
     )

@@ -1,4 +1,4 @@
-"""Finds the machines on which no step of an update could run."""
+"""Finds the machines that refuse the SSH login or sudo, so that an update could run nothing."""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -16,11 +16,11 @@ from etcd_component.ssh.errors import InspectionError
 
 
 def observe(plan: StackPlan, names: Collection[str]) -> StackPlan:
-    """Log in to the machines of these instances, or of the monitor, and record the failures.
+    """Log in to the machines in `names`, and return the plan with the failures recorded.
 
-    A machine that does not answer does not count as refusing, because it may be back when Pulumi
-    connects. Nor does a machine that may still be booting, of which `CheckStage.MACHINES` has
-    warned.
+    `names` may include the monitor. A machine that does not answer does not count as refusing,
+    because it may be back when Pulumi connects. Nor does a machine that may still be booting, of
+    which `CheckStage.MACHINES` has warned.
     """
     nodes = plan.configuration.nodes
     tried = [name for name in names if not nodes[name].login.lacks_host_key]
@@ -29,7 +29,8 @@ def observe(plan: StackPlan, names: Collection[str]) -> StackPlan:
         name: failed
         for name, failed in zip(tried, reasons, strict=True)
         if isinstance(failed, Failure) and failed.remedy and failed.kind is not Kind.SLOW
-        # If another login works, the proxy probably works too, and this machine is probably down.
+        # An unclear failure may come from the SSH proxy or from the machine. Count it only if all
+        # logins fail; otherwise the proxy probably works, and this machine is down.
         if failed.kind is not Kind.UNCLEAR or all(reasons)
         if not any(
             each.name == name and _may_be_booting(each, failed)

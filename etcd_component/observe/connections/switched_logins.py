@@ -1,4 +1,4 @@
-"""The test of whether a login with the other SSH transport can replace the recorded one."""
+"""The test of a new login when a stack switches between OpenSSH and the built-in SSH client."""
 
 from dataclasses import dataclass
 from typing import Final
@@ -30,7 +30,11 @@ class Comparison:
 
 
 def compare(recorded: Login, new: Login, *, is_server: bool = False) -> Comparison:
-    """Try both logins, and check that they reach the same machine, the new one as root."""
+    """Try both logins, and return whether `new` can replace `recorded`.
+
+    The new login must become root, and reach the same machine. `is_server` is true for a machine
+    that runs a client of etcd.
+    """
     if is_server:
         recorded, new = sudo_password.for_server(recorded), sudo_password.for_server(new)
     # If the new login has a sudo password, try the recorded login without sudo. The built-in
@@ -45,7 +49,7 @@ def compare(recorded: Login, new: Login, *, is_server: bool = False) -> Comparis
 
 
 def _identify_machine(login: Login, *, as_root: bool) -> tuple[str, str]:
-    """Return what identifies the running machine, or else why the login fails."""
+    """Return the machine's identity and why the login fails. One of the two is empty."""
     line = with_sudo("sh -s", sudo=login.sudo and as_root)
     try:
         status, printed, log = client.run_once(login, line, _SCRIPT, SECONDS)

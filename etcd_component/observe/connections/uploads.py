@@ -1,7 +1,8 @@
-"""Finds out before an update whether its files can be uploaded to the homes of the logins.
+"""The test, before an update, of whether its files can be uploaded to each login's home.
 
-Pulumi's plugin uploads by SFTP, and its errors name neither the cause nor a fix. With OpenSSH's
-transport, a command writes the file into root's home.
+Pulumi's command provider uploads by SFTP, and its errors name neither the cause nor a fix, so this
+test finds both in advance. If the stack uses OpenSSH instead, a command writes the file into root's
+home.
 """
 
 import json
@@ -33,7 +34,7 @@ class Upload:
 
     login: Login
     private: int
-    """The size of the agent and a snapshot, which go into a directory that root creates."""
+    """The size of `etcd-node` and any snapshot to restore. Both go into a directory of root."""
     archive: int = 0
     """The size of etcd's archive, which goes into the home directory itself."""
 
@@ -46,7 +47,8 @@ class Upload:
 def observe(stack: StackPlan) -> dict[str, UploadTrial]:
     """Test the upload on each machine that gets one, and return the results by name.
 
-    A preview skips the machines that are not claimed yet, so that it does not wait for them.
+    A preview skips the machines that no update has claimed for this stack yet, so that it does not
+    wait for new machines.
     """
     uploads = {
         name: upload
@@ -94,7 +96,10 @@ def _size(file: str) -> int:
 
 
 def try_upload(upload: Upload) -> UploadTrial:
-    """Find out why an upload would fail. A failed login does not count: other checks report it."""
+    """Return why an upload would fail, without copying its files.
+
+    A failed login gives an empty result, because other checks report it.
+    """
     try:
         with client.open_temporary(upload.login, dial_seconds=_DIAL_SECONDS) as node:
             return _try_on_node(node, upload)

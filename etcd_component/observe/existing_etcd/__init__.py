@@ -1,1 +1,5 @@
-"""Observations of an etcd that another tool has installed: in the way, adopted or handed back."""
+"""Observations of an etcd that another tool has installed.
+
+It may conflict with a new cluster, be adopted, or have been returned to that tool after an
+adoption.
+"""

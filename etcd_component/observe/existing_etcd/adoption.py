@@ -45,7 +45,7 @@ class Inspected:
     cluster: Cluster
     """The cluster, with the settings that the inventory omits taken from the running members."""
     waiting: Mapping[str, Found]
-    """The members that are known to be still to adopt, by instance."""
+    """The running members that this stack has not taken over yet, by instance name."""
     stopped: tuple[str, ...] = ()
     """The instances whose machines answer, and run no etcd."""
 

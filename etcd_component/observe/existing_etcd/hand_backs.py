@@ -1,6 +1,6 @@
-"""Detection of adopted members that were handed back.
+"""Detection of adopted members that were returned (handed back) to the tool that installed them.
 
-A hand-back is done on the nodes, so the state does not record it.
+Users run a hand-back on the nodes, so the state does not record it, and the nodes must be asked.
 """
 
 from etcd_component.shared.io.parallel import for_each
@@ -29,7 +29,10 @@ def observe(previous: StackRecord) -> dict[str, bool]:
 
 
 def facts_of(instance: InstanceRecord) -> Facts | str | None:
-    """Inspect a node with its recorded login. A text or None means that it was not inspected."""
+    """Inspect a node with the login in the state, and return its facts.
+
+    If the inspection fails, the reason is returned as a text. Without a login, the result is None.
+    """
     if login := instance.claimed_with:
         return nodes.inspect(instance.cluster, instance.data_dir, login)
     return None

@@ -1,4 +1,7 @@
-"""The nodes' clocks, which must confirm that a CA is invalid. This machine's may be wrong."""
+"""Reading the nodes' clocks, to confirm that a CA has expired or is not valid yet.
+
+This machine's clock alone is not trusted, because it may be wrong.
+"""
 
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Login

@@ -16,8 +16,9 @@ from etcd_component.status.collect import nodes
 
 
 def observe(plan: StackPlan) -> Occupants:
-    """Ask which instance a machine holds, if a new instance has a recorded member's address.
+    """Return the name of the instance that each contested machine holds, by cluster and address.
 
+    A machine is contested if a new instance is declared at the address of a member in the state.
     Usually there is no such machine.
     """
 

@@ -1,6 +1,7 @@
-"""Whether a shrink would leave only voters that could not start again.
+"""Whether removing members would leave only voters that could not restart with their data.
 
-A member that leaves cannot see the disks of the others, so the program asks their nodes.
+A member that leaves cannot see the disks of the others, so the Pulumi program asks their nodes
+beforehand.
 """
 
 from collections.abc import Iterator
@@ -29,7 +30,8 @@ def _damaged_voters(plan: ClusterPlan) -> Iterator[str]:
     """Yield the voters with damaged data, stopping at the first whose data may be intact."""
     for voter in plan.cluster.voters:
         member = plan.members[voter.name]
-        # A voter that joins or rejoins has new data before any member leaves.
+        # A voter that joins or rejoins counts as intact, because it gets new data before any member
+        # leaves.
         if member in plan.joining or member.rejoins:
             return
         facts = _facts(plan.cluster, voter.data_dir, voter.node.login)

@@ -92,7 +92,10 @@ def _ask(directory: Path, machine: HostingMachine) -> Answer:
 
 
 def with_nodes(configuration: Configuration, nodes: Mapping[str, Node]) -> Configuration:
-    """Return the configuration with nodes replaced, by the name of an instance or the monitor."""
+    """Return the configuration with some of its nodes replaced by those in `nodes`.
+
+    The keys of `nodes` are instance names, or the name of the monitor.
+    """
 
     def with_new_node(instance: Instance) -> Instance:
         return replace(instance, node=nodes.get(instance.name, instance.node))

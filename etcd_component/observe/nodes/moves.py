@@ -1,4 +1,7 @@
-"""Whether the machine at a new address is the one that holds a member's data, or the monitor."""
+"""Checks that the machine at a changed address is the same one, and not a replacement.
+
+It is the same if it holds the member's data, or the stack's monitoring installation.
+"""
 
 import shlex
 from pathlib import Path
@@ -14,7 +17,10 @@ from etcd_component.state.records.stack import StackRecord
 
 
 def script(instance: Instance) -> str:
-    """Return a script that prints the owner file of the member's data, if the data has a WAL."""
+    """Return a shell script that prints which cluster, member and stack own the data directory.
+
+    The script prints nothing unless the directory has a WAL.
+    """
     data = shlex.quote(instance.data_dir)
     return (
         f"if [ -d {data}/member/wal ]; then"

@@ -17,7 +17,7 @@ from etcd_component.ssh.sudo import sudoers
 from etcd_component.status.collect import nodes
 
 _NO_LOGIN = '{"name": "root"}\n'
-"""A placeholder for the login, because the command `space` does not log in."""
+"""A placeholder for the etcd login in the input of `etcd-node space`, which does not log in."""
 
 
 def mark_absent(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMember]]:
@@ -51,8 +51,9 @@ def mark_absent(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMember]]:
 
 
 def mark_kept_preferences(plan: ClusterPlan, cluster: Cluster) -> Cluster:
-    """Mark the members that are down, and so keep their old list of preferred leaders.
+    """Return the cluster with `keeps_preference` set on members that cannot be updated.
 
+    These members have an outdated list of preferred leaders and are down, so they keep that list.
     Call this after `mark_absent`.
     """
     joined = {each.name for each in plan.staying}

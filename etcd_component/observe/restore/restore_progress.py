@@ -1,7 +1,7 @@
-"""Queries to the nodes about whether they have already done a restore that is still pending.
+"""Queries to the nodes about whether they have done a restore that the state shows as pending.
 
 That happens if an older state was imported, or if an update was killed before it recorded its
-steps.
+steps. The seed is the one instance that restores the backup; the others then join it.
 """
 
 from collections.abc import Collection

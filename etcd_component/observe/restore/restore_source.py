@@ -1,7 +1,8 @@
 """Finding the backup of a pending restore, before anything is changed.
 
 Each voter is asked, since a backup may be in a directory of one node only. The restore then begins
-at a node that has the chosen one.
+at a node that has the chosen backup, which is called the seed. The source may also be kept data: a
+member's former data that its node has set aside, such as `member.before-restore-1`.
 """
 
 import json
@@ -54,7 +55,7 @@ class FoundBackup:
 
 @dataclass(frozen=True, slots=True)
 class _Catalog:
-    """The document of `restore-source`."""
+    """The JSON document that `etcd-node restore-source` prints."""
 
     entries: tuple[Entry, ...]
     errors: dict[str, str]
@@ -205,8 +206,8 @@ def _latest_backup_name(
 def _newest_kept(name: str, found: Sequence[FoundBackup], gaps: Sequence[str]) -> list[FoundBackup]:
     """Return the intact copies of kept data that have the highest revision.
 
-    The copies differ, because members stop one after another or were down. Raises InvalidValue if
-    there is no intact copy, or the name is ambiguous.
+    The nodes' copies may have different revisions, because members stop one after another or were
+    down. Raises InvalidValue if there is no intact copy, or the name is ambiguous.
     """
     named = re.compile(rf"{re.escape(name)}({TIME_SUFFIX})?")
     copies = [each for each in found if named.fullmatch(each.entry.name)]
