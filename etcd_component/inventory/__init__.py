@@ -56,17 +56,20 @@ class Configuration:
     warnings: tuple[str, ...]
     monitor: Monitor | None = None
     drift: bool = True
-    """Whether a preview reports drift."""
+    """Whether a preview reports drift: differences between the nodes and Pulumi's state."""
     runbook_url: str = RUNBOOK_URL
     """The page that alerts link to."""
     unknown: tuple[str, ...] = ()
     """The arguments whose values are not known yet. Such a configuration is only for a preview."""
     placeholders: tuple[str, ...] = ()
-    """The `unknown` arguments that have a made-up value, because the state records none."""
+    """The `unknown` arguments that got a made-up value, because the state has no earlier value."""
     checksums: releases.Checksums = field(
         default_factory=releases.published_checksums, repr=False, compare=False
     )
-    """The checksums of all known releases, since an adopted cluster may run any of them."""
+    """The checksums of all known etcd releases.
+
+    All are kept, because an existing cluster that the stack adopts may run any release.
+    """
 
     @property
     def nodes(self) -> dict[str, Node]:
@@ -79,7 +82,10 @@ class Configuration:
 
     @property
     def servers(self) -> list[Node]:
-        """The machines that get the files of clients. They may be among `nodes` too."""
+        """The machines that run etcd's clients and receive their files.
+
+        Some may be in `nodes` too.
+        """
         deliveries = (each for one in self.clusters for each in one.settings.deliveries.values())
         return [*dict.fromkeys(server for each in deliveries for server in each.servers)]
 
@@ -251,7 +257,7 @@ def look_up_logins(
 def _add_new_machines(
     builders: Sequence[InstanceBuilder], pinned: tuple[KnownMachine, ...]
 ) -> None:
-    """Give every login the known machines: those in the state, and those new in this update."""
+    """Give every login the host keys of all machines, from the state or new in this update."""
     known, names = pinned, {each.name for each in pinned}
     for instance in (each.instance for each in builders if each.instance.name not in names):
         known += instance.node.login.as_known(instance.name)

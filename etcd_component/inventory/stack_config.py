@@ -73,9 +73,12 @@ class BuildContext:
     needs_ca: bool = True
     """False if the caller needs no valid CA. An expired external CA is then only a warning."""
     knows_ca: bool = True
-    """False if a preview only assumes the external CA's certificate or key."""
+    """False if a preview does not know the external CA's real certificate or key.
+
+    The key is then not checked against the certificate.
+    """
     offline: bool = False
-    """True under mocks: files need not exist, and no login is looked up."""
+    """True under Pulumi's test mocks: files need not exist, and no login is looked up."""
     derived_keys: dict[str, AgeKey] = field(default_factory=dict, repr=False)
     """A cache of this load's age keys by passphrase, since clusters often share one."""
 
@@ -461,8 +464,8 @@ def parse_settings(
     directory = paths.program_directory() if uses_openssh else Path.cwd()
     if uses_openssh:
         bases = {key: site[key][1] if located[key] is site.get(key) else directory for key in valid}
-        # Pass no environment, which skips the check of the SSH agent: a dead agent stops only the
-        # built-in client.
+        # Pass an empty environment to skip the check of the SSH agent. An agent that does not
+        # answer breaks only the built-in SSH client, not OpenSSH.
         for_logins = settings | _key_files(valid, bases, home, diagnostics)
         login_settings = _login_settings(for_logins, {}, home, diagnostics)
     else:
@@ -637,7 +640,7 @@ def _add_checksums_from_file(
 def _key_files(
     valid: Mapping[str, Located], bases: Mapping[str, Path], home: Path, diagnostics: Diagnostics
 ) -> dict[str, Path]:
-    """Return the key files for OpenSSH's transport, and report the keys that cannot apply."""
+    """Return the key files for the OpenSSH transport, and report key settings that it refuses."""
     files = {}
     for key, setting in valid.items():
         refusals = [openssh_logins.secret_refusal("it")] if key in _KEY_SECRETS else []

@@ -87,7 +87,7 @@ def empty_secret_warnings(
 ) -> list[str]:
     """Return warnings about secrets set to an empty string, as by an unset shell variable.
 
-    Pulumi passes unset secrets as empty too, so only the file shows the difference.
+    Pulumi passes unset secrets as empty too, so the stack file is read to tell the two apart.
     """
     return [
         f"{NAMESPACE}:{key} is empty, so it counts as unset. Set it again, or delete it"
@@ -185,8 +185,8 @@ def _restore_written_value(value: Any, node: yaml.Node, *, is_text: bool = False
         }
         if PARAMETERS.keys().isdisjoint(nodes):
             return result
-        # Restore the file's key order, which Pulumi has sorted. Only that order shows that a comma
-        # has cut a value short.
+        # Restore the file's key order, which Pulumi has sorted. In `{password: x,y}` the comma
+        # makes `y` a key, and that mistake is recognised only if `y` still follows `password`.
         return {key: result[key] for key in nodes if key in result} | result
     if isinstance(value, list) and isinstance(node, yaml.SequenceNode):
         if len(value) != len(node.value):
@@ -194,7 +194,8 @@ def _restore_written_value(value: Any, node: yaml.Node, *, is_text: bool = False
         return [_restore_written_value(*pair) for pair in zip(value, node.value, strict=True)]
     is_tagged = isinstance(node, yaml.ScalarNode) and node.tag.startswith("!")
     if is_tagged and node.tag != "!unsafe" and (value or "") == node.value:
-        # Pulumi drops the tag, which may be the first word of a password.
+        # YAML reads `!abc def` as the tag `!abc` and the value `def`, and Pulumi drops the tag.
+        # That would truncate a password, so return a value that validation refuses.
         return Foreign(node.tag)
     # Use the file's text only if it matches Pulumi's value. A different value comes from elsewhere,
     # such as `pulumi up -c`.

@@ -1,7 +1,8 @@
-"""`etcd:secrets`: the secrets of an inventory file, which Pulumi can only encrypt in the stack.
+"""Merges the stack setting `etcd:secrets` into the groups of an inventory file.
 
-The setting's keys are the names of clusters. Below each, a secret has the same path as below
-`vars`.
+Pulumi encrypts values only in the stack's own file, so the secrets of a separate inventory file are
+kept in this setting. Its keys are the names of clusters. Below each, a secret has the same path as
+below the cluster's `vars`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -144,9 +145,11 @@ def _warn_of_replaced(
 def check_site(
     site: Located, own: Located, clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics
 ) -> None:
-    """Report each secret of the site file that the stack's own `secrets` hides.
+    """Report each secret of the site file that is lost because the stack sets `secrets` too.
 
-    A hidden backup passphrase is an error, unless the last update left the backups unencrypted too.
+    The site file (`ETCD_SITE`) holds defaults for several stacks, and the stack's `secrets`
+    replaces its whole mapping. Losing a secret is a warning. Losing the backup passphrase is an
+    error if backups would be unencrypted, unless the last update left them unencrypted too.
     """
     by_name = {cluster.name: cluster for cluster in clusters}
     shape = dict.fromkeys(by_name, _SHAPE)
@@ -262,8 +265,9 @@ def _backup_fields(value: Any) -> Any:
 def _is_set(key: str, value: Any) -> bool:
     """Return whether an entry of `etcd:secrets` sets anything.
 
-    Empty mappings do not, because `pulumi config rm --path` leaves them behind. A key such as
-    `passphrase:x` does: it is a secret that lacks the space after its colon.
+    An empty mapping counts as unset, because `pulumi config rm --path` leaves such mappings behind.
+    A key such as `passphrase:x` counts as set even without a value: it is a secret that lacks the
+    space after its colon.
     """
     if isinstance(value, Mapping):
         return any(_is_set(*entry) for entry in value.items())

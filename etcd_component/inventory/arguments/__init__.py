@@ -1,1 +1,1 @@
-"""The arguments of the components, which go through the same validation as an inventory."""
+"""Loads the Python arguments of `EtcdCluster` and `Monitor`, validated like an inventory."""

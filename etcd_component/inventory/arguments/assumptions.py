@@ -1,7 +1,8 @@
-"""The values that a preview assumes for unknown inputs: recorded values, or placeholders.
+"""The values that a preview assumes for arguments that Pulumi does not know yet.
 
-The review uses the values recorded in the state. The resources get placeholders, which Pulumi sees
-as unknown.
+The checks before an update (the review) use the values that the last update recorded in the state.
+The resources that the preview registers get made-up placeholders instead, which Pulumi sees as
+unknown. The review also gets a placeholder where the state has no value.
 """
 
 import re
@@ -183,14 +184,15 @@ class Assumptions:
 
     @property
     def derived_keys(self) -> dict[str, AgeKey]:
-        """A fixed age key for the placeholder passphrase, which avoids deriving one."""
+        """A fixed age key for the placeholder passphrase, so that no key is derived from it."""
         is_used = self.filled & {"backup.passphrase", "restore.passphrase"}
         return {PLACEHOLDER: age_keys.from_identity(_IDENTITY)} if is_used else {}
 
     def restore_secrets(self, name: str, settings: Settings) -> Settings:
-        """Return the settings with the recorded root password and backup key, if unknown.
+        """Return the settings with an unknown root password or backup key taken from the state.
 
-        Choosing these values needs other settings, so `fill_cluster` cannot do it.
+        The choice depends on parsed settings, such as the password's generation, so `fill_cluster`
+        cannot make it.
         """
         passwords = self.previous.cluster(name).access.root_passwords
         if "root_password" in self.filled and settings.root_password_generation in passwords:
@@ -213,7 +215,8 @@ class Assumptions:
     def _mark_placeholders(self, settings: Settings) -> Settings:
         """Mark the made-up CA key and backup targets so that `has_placeholder` finds them.
 
-        Their placeholders had to be valid keys or numbers, which cannot contain the usual text.
+        To pass validation, these placeholders had to be real keys or numbers, so they do not
+        contain the text `PLACEHOLDER` yet.
         """
         if "ca_key" in self.placeholders:
             # PEM allows any text before its first block, so the marked key stays valid.

@@ -65,8 +65,8 @@ def load_arguments(
 
     `values` are `EtcdClusterArgs` as dicts and lists, with UNKNOWN for what is not known yet.
     `offline` is for mocks: no file is read, no program is run, and no login is looked up. `get`
-    returns the stack's `etcd:` settings, which do not apply and so get a warning. For
-    `for_resources`, see `Assumptions`.
+    returns the stack's `etcd:` settings, which do not apply and so get a warning. With
+    `for_resources`, most unknown inputs get a placeholder even if the state has their last value.
     """
     load = _Load(CLUSTER, values, environ, previous, offline=offline)
     values = load.values
@@ -106,9 +106,10 @@ def load_servers(
     previous: StackRecord,
     offline: bool,
 ) -> tuple[dict[str, Delivery], list[str]]:
-    """Return a cluster's deliveries and warnings, once the Outputs in `hosts` have resolved.
+    """Return the deliveries by client, and warnings, once the Outputs in `hosts` are known.
 
-    The update is under way by then, so an invalid server is left out with a warning.
+    A delivery says which servers receive a client's files, and where. The update is already under
+    way when the Outputs resolve, so an invalid server is left out with a warning.
     """
     load, found = _Load(CLUSTER, values, environ, previous, offline=offline), Diagnostics()
     deliveries = cluster.settings.deliveries
@@ -230,15 +231,18 @@ class _Load:
 
     @property
     def server_context(self) -> BuildContext:
-        """The context for servers, which looks up no login while a part of `ssh` is unknown."""
+        """The context for the machines in clients' `hosts`.
+
+        While a part of `ssh` is unknown, the context is marked invalid, so no login is looked up.
+        """
         is_known = not any(place.startswith("ssh") for place in self._tree.unknown)
         return replace(self.context, is_valid=self.context.is_valid and is_known)
 
     def report_empty(self) -> None:
         """Warn of entries that are None.
 
-        They are not errors, because programs written for earlier releases may omit entries that
-        way.
+        Such entries are not errors, because programs written for earlier releases may pass None to
+        omit an entry.
         """
         for place in self._tree.empty:
             self.shared.warn(f"{place} is None, so it is left out; pass a value, or omit it")

@@ -1,8 +1,9 @@
-"""Converts the configuration that a preview has reviewed into the one that it registers.
+"""Converts the configuration that a preview has checked into the one that it registers.
 
-The review assumes the last values of unknown inputs, so that it can query the machines and reports
-nothing that is made up. The resources must not assume these values, or a saved plan would require
-the update to use them.
+For inputs that Pulumi does not know yet, the checks before an update (the review) assume the values
+of the last update. That lets the review query the machines, and keeps made-up values out of its
+report. The resources must get placeholders instead. Otherwise a saved plan
+(`pulumi preview --save-plan`) would require the update to use the old values.
 """
 
 from dataclasses import fields, is_dataclass, replace

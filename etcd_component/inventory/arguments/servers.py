@@ -1,4 +1,7 @@
-"""The `hosts` of a client among the arguments, where some may not be known yet."""
+"""Reads a client's `hosts` argument: the servers that receive the client's files.
+
+During a preview, some of the servers may not be known yet.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -39,7 +39,7 @@ class Argument:
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """A class of arguments."""
+    """The description of one generated argument class, such as `NodeArgs`."""
 
     name: str
     description: str
@@ -130,8 +130,8 @@ WITHOUT_ARGUMENT: Final = frozenset(
 )
 """The parameters and settings that have no argument.
 
-A cluster is named after its resource, `etcd_init` is ignored, and the monitor is a component. The
-others concern only an inventory.
+`etcd_cluster` is the name of the resource, `etcd_init` is ignored, and `etcd_monitor` is replaced
+by the `Monitor` component. The other settings concern only an inventory.
 """
 
 SSH: Final = _define_shape(

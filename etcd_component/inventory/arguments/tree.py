@@ -48,7 +48,7 @@ class TreeReader:
     empty: list[str] = field(default_factory=list)
     """The paths of the entries that are None, such as `clients.app`. They are left out."""
     is_usable: bool = True
-    """False if a part is unreadable, so that validating the rest would report false errors."""
+    """False if a part is unreadable. Validation then stops, as it would report false errors."""
 
     def read(self, shape: Shape, given: Any, place: str = "") -> Any:
         """Return the arguments of one class as a dict. Report UNKNOWN where it is not allowed."""

@@ -1,4 +1,4 @@
-"""Warnings about settings that a cluster from arguments does not read."""
+"""Warnings about stack settings that have no effect on a cluster declared with arguments."""
 
 from collections.abc import Mapping
 from typing import Any

@@ -1,4 +1,4 @@
-"""`etcd_roles`, `etcd_users` and `etcd_clients`: the model's roles, users and clients from YAML.
+"""Reads `etcd_roles`, `etcd_users` and `etcd_clients` into roles, users and clients.
 
 Each entry and field has its own location, so that errors name the line.
 """
@@ -26,7 +26,10 @@ from etcd_component.text.suggestions import hint
 MAX_ENTRIES: Final = 1000
 """The limit on the entries in each of `etcd_roles`, `etcd_users` and `etcd_clients`."""
 MAX_GRANTS: Final = 5000
-"""The limit on all permissions and role grants. More never fit into `MAX_COMMAND_BYTES`."""
+"""The limit on all permissions and role grants together.
+
+A larger number could never fit into `MAX_COMMAND_BYTES`.
+"""
 MAX_COMMAND_BYTES: Final = 130_000
 """The size limit of the one command line that declares all roles and users.
 
@@ -56,7 +59,7 @@ def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Di
         for field, located in given.items():
             settings[field] = read_by_name(located, readers[field], diagnostics, _read_name)
         _check_names(given, diagnostics)
-        # An invalid value of etcd_cert_logins has been reported.
+        # Skip this check if etcd_cert_logins is set but invalid, which has already been reported.
         if "cert_logins" in settings or "etcd_cert_logins" not in vars_:
             for client in settings.get("clients", ()):
                 with diagnostics.at(f"{given['clients'].location}.{client.name}"):

@@ -1,4 +1,4 @@
-"""`etcd_backup` and `etcd_restore`: how a cluster is backed up and restored, from YAML."""
+"""Reads `etcd_backup` and `etcd_restore` into the model's `Backup` and `Restore`."""
 
 import re
 from collections.abc import Mapping
@@ -53,7 +53,10 @@ _CREDENTIALS: Final[Mapping[str, tuple[frozenset[str], frozenset[str]]]] = {
 def read(
     settings: dict[str, Any], vars_: Vars, context: BuildContext, diagnostics: Diagnostics
 ) -> None:
-    """Replace the backup and the restore in `settings` with model objects, or remove them."""
+    """Replace the backup and the restore in `settings` with model objects.
+
+    An entry that is turned off or cannot be read is removed.
+    """
     if (backup := settings.pop("backup", False)) is not False:
         located = Located({} if backup is True else backup, vars_["etcd_backup"].location)
         with diagnostics.at(located.location):
@@ -131,7 +134,8 @@ def _complete_s3(fields: dict[str, Any], location: str, diagnostics: Diagnostics
                 "it is the URL of a bucket, not of its server",
                 f"write url: https://{amazon.server} and bucket: {amazon.bucket}",
             )
-        # Do not write the agent's default region, so that the settings on nodes do not change.
+        # Leave out us-east-1, which the program on the nodes uses by default. Adding it would
+        # change the settings that existing nodes have.
         if amazon.region not in {"", "us-east-1"}:
             fields.setdefault("region", amazon.region)
     if fields.get("credentials") == "keys":
@@ -169,6 +173,6 @@ def _read_restore(
         return replace(restore, kept=name)
     if _INSTANCE_NAME.fullmatch(source):
         return replace(restore, survivor=source)
-    # The file must exist only until the restore is done; `observe.restore.restore_file` checks
-    # that.
+    # The file may be deleted once the restore is done, so its existence is not checked here but in
+    # `observe.restore.restore_file`.
     return replace(restore, file=str(context.resolve(source)), keys=keys)

@@ -1,4 +1,4 @@
-"""Clusters from groups: variables become settings, hosts become instances."""
+"""Builds a cluster from an inventory group: variables become settings, hosts become instances."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
@@ -63,7 +63,7 @@ class ClusterBuilder:
 
     @property
     def is_adopted(self) -> bool:
-        """Whether this stack has adopted the cluster, or is about to."""
+        """Whether this stack has taken over (adopted) an existing cluster, or is about to."""
         return bool(self.settings.adopt or self.previous.adoption.found)
 
     def option_path(self, key: str) -> str:
@@ -92,7 +92,8 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
     context = default_version.with_recorded_checksums(name, context)
     previous = context.previous.cluster(name)
     if "version" not in values and "adopt" in values and not previous.release:
-        # The adoption's inspection replaces this default with the version that the cluster runs.
+        # The stack is about to take over a running cluster. When the members are inspected, the
+        # version that they run replaces this default.
         values |= {"version": PARAMETERS["etcd_version"].default, "version_is_default": True}
     if "version" not in values:
         values["version"] = default_version.choose(name, group.location, context, diagnostics)
@@ -109,7 +110,10 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
 
 
 def _with_defaults(vars_: Vars, defaults: Vars, diagnostics: Diagnostics) -> Vars:
-    """Add the stack's `defaults`, which also replace values that only Ansible can evaluate."""
+    """Return the variables together with the stack's `defaults`.
+
+    A default also replaces a value that only Ansible can evaluate, such as a Jinja template.
+    """
     merged = {**defaults, **vars_}
     for name in defaults.keys() & vars_.keys():
         try:
@@ -210,11 +214,11 @@ def _check_archive_files(cluster: ClusterBuilder, vars_: Vars, diagnostics: Diag
 def _read_options(
     values: dict[str, Any], vars_: Vars, diagnostics: Diagnostics
 ) -> Mapping[str, Any]:
-    """Merge `etcd_options` with the parameters that stand for an option, popped from `values`.
+    """Return `etcd_options` merged with the parameters that stand for an etcd option.
 
-    The result is sorted by the keys as written, and such a parameter sorts as its option does. So
-    replacing an option with its parameter does not change etcd's configuration file, and restarts
-    nothing.
+    Those parameters are removed from `values`. The result is sorted by the keys as the user wrote
+    them, and a parameter takes the position of its option. So replacing an option with its
+    parameter does not change etcd's configuration file, and restarts nothing.
     """
     minor = minor_of(values["version"])
     merged: dict[str, Any] = {}

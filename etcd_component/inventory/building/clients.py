@@ -1,4 +1,4 @@
-"""An entry of `etcd_clients`: the fields, the rights and the login of each kind of client."""
+"""Reads an entry of `etcd_clients`: the fields, permission and login of each kind of client."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -88,7 +88,10 @@ def read_client(name: str, located: Located, diagnostics: Diagnostics) -> Client
 def _pop_delivery(
     name: str, kind: Kind, located: Located, fields: dict[str, Any]
 ) -> Delivery | None:
-    """Return the delivery, still without its servers. Removes its fields from `fields`."""
+    """Return how the client's files are installed on its `hosts`; None without `hosts`.
+
+    The servers themselves are added later. Removes the fields that were used from `fields`.
+    """
     written = [each.name for each in delivery_fields.FIELDS if each.name in located.value]
     if not written:
         return None

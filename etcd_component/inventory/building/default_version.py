@@ -1,4 +1,7 @@
-"""The release of a cluster without `etcd_version`: the one that it runs, or the default."""
+"""Chooses the etcd release of a cluster that does not set `etcd_version`.
+
+An existing cluster keeps the release that it runs, and a new cluster gets the default.
+"""
 
 from dataclasses import replace
 
@@ -31,7 +34,11 @@ def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diag
 
 
 def is_adopted(cluster: str, settings: Settings, context: BuildContext) -> bool:
-    """Return whether the version is one that an adoption has found, or is about to check."""
+    """Return whether the version comes from an existing cluster that the stack takes over.
+
+    That holds while the takeover (adoption) is unfinished, and afterwards while the configured
+    version is the version that the adoption found.
+    """
     if settings.adopt and not context.previous.cluster(cluster).adoption.is_finished:
         return True
     recorded = context.previous.cluster(cluster).adoption.found
@@ -39,7 +46,10 @@ def is_adopted(cluster: str, settings: Settings, context: BuildContext) -> bool:
 
 
 def with_recorded_checksums(cluster: str, context: BuildContext) -> BuildContext:
-    """Add the checksums of the running release, which `checksumsFile` may no longer list."""
+    """Return the context with the state's checksums of the running release added.
+
+    `checksumsFile` may have stopped listing that release.
+    """
     kept = context.previous.cluster(cluster).release
     if kept is None or not kept.checksums:
         return context

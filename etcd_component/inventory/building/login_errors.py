@@ -12,7 +12,7 @@ from etcd_component.text.words import join_words
 def report(
     findings: Iterable[tuple[InstanceBuilder, Iterable[tuple[str, str]]]], diagnostics: Diagnostics
 ) -> None:
-    """Report each pair of a problem and its fix at the first node, and name the other nodes."""
+    """Report each distinct problem once, at the first node that has it, naming the others."""
     failures, errors = [], {}
     for builder, pairs in findings:
         address = builder.instance.node.address

@@ -1,4 +1,4 @@
-"""`etcd_monitor`: the monitor of a stack, from its YAML."""
+"""Reads `etcd_monitor`, which declares the machine that collects a stack's metrics."""
 
 import ipaddress
 import re
@@ -26,7 +26,7 @@ _MAX_DAYS: Final = 99_999
 _NOT_IN_URL: Final = re.compile(r"[\s,]|%(?![0-9a-fA-F]{2})")
 """The characters that vmalert would misread in a URL.
 
-It splits a flag at commas, and replaces `%{NAME}` with an environment variable.
+vmalert splits a flag at commas, and replaces `%{NAME}` with an environment variable.
 """
 
 

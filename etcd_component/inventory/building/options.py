@@ -106,7 +106,8 @@ def read(key: str, value: Any, minor: str) -> dict[str, Any]:
 def parameters_with_own_field() -> list[Parameter]:
     """Return the parameters that set an etcd key through a field of the model.
 
-    Unlike the keys of promoted parameters, their keys are refused in `etcd_options`.
+    Their keys are refused in `etcd_options`. In contrast, the key of a "promoted" parameter may be
+    set either by the parameter or in `etcd_options`.
     """
     return [row for row in PARAMETERS.values() if row.key and not row.is_promoted]
 
@@ -273,9 +274,9 @@ _READER_OF_KEY: Final[Mapping[str, Reader]] = MappingProxyType(
         "tls-min-version": _tls_version,
     }
 )
-"""The readers of keys whose type alone is not precise enough (`embed/config.go` of etcd).
+"""The readers of keys that need other parsing or limits than `_READERS` has for their type.
 
-The keys are listed without `experimental-`.
+The source is `embed/config.go` of etcd. The keys are listed without `experimental-`.
 """
 
 
@@ -298,7 +299,8 @@ def kind_of(minor: str, key: str) -> str:
     keys = known_keys(minor)
     if key in keys:
         return keys[key]
-    # The key may have been pasted from a command line or from the environment.
+    # The key may have been pasted from a command line or from the environment, so strip `--` and
+    # `ETCD_` before looking for a similar key.
     meant = str(key).lstrip("-").removeprefix("ETCD_")
     raise InvalidValue(f"etcd {minor} has no such option", hint(meant, keys, "delete it"))
 

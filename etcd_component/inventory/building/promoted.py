@@ -33,7 +33,7 @@ def as_option(row: Parameter, value: Any, minor: str) -> dict[str, Any]:
 
 
 def can_replace(row: Parameter, written: Any, minor: str) -> bool:
-    """Return whether the parameter accepts a value of its option, with the same meaning."""
+    """Return whether the parameter accepts the option's value `written` with the same meaning."""
     try:
         return as_option(row, row.type.read(written), minor) == options.read(
             row.key, written, minor

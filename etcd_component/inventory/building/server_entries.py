@@ -1,4 +1,7 @@
-"""The spellings of a client's `hosts`: addresses, ranges, groups, and entries with a login."""
+"""Parses a client's `hosts`, which lists the servers that run the client and receive its files.
+
+An entry is an address, a range or an inventory group, and may have an SSH login of its own.
+"""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
@@ -72,8 +75,8 @@ def read(hosts: Located, group: Group, diagnostics: Diagnostics) -> list[ServerE
         if len(listed) > MAX_SERVERS:
             break
     _warn_of_unknown_groups(unknown, others, diagnostics, is_beside_group=bool(grouped))
-    # Add each host of the groups once, unless it has an entry of its own, which may give it another
-    # login.
+    # Add each host of the groups once. A host that is also listed by itself keeps that entry, which
+    # may have another login.
     named = {each.address for each in listed}
     listed += [each for each in grouped.values() if each.address not in named]
     with diagnostics.at(hosts.location):
@@ -103,7 +106,7 @@ def _items(hosts: Located) -> Iterator[Located]:
 
 
 def _key_and_login(item: Located, diagnostics: Diagnostics) -> tuple[str, dict[str, Any]]:
-    """Return the host or group of an item, and its own login by the names of the parameters."""
+    """Return an item's host or group, and the item's SSH settings keyed by parameter name."""
     key, body = values.require_plain(item.value), dict[Any, Any]()
     if isinstance(key, Mapping):
         key, body = _split(key)

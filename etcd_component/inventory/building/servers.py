@@ -1,6 +1,7 @@
-"""The `hosts` of a client: its servers, each with an SSH login.
+"""Sets up the SSH logins for a client's `hosts`, the servers that receive the client's files.
 
-Nothing connects to a server here. If a server's login cannot be set up, that is only a warning.
+Nothing connects to a server here. If a server's login cannot be set up, the reason is stored as the
+login's `obstacle` and causes only a warning.
 """
 
 from collections.abc import Iterable, Iterator, Sequence

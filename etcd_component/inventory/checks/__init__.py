@@ -1,1 +1,1 @@
-"""Checks of values against each other, and warnings about valid ones."""
+"""Checks that compare values with each other, and warnings about valid but unwise values."""

@@ -1,4 +1,4 @@
-"""Warnings about valid clients that affect each other, or that other settings do not suit."""
+"""Warnings about valid clients that conflict with each other or with the cluster's settings."""
 
 from collections.abc import Iterator
 from typing import Final

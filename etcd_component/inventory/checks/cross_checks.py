@@ -1,4 +1,4 @@
-"""Checks that compare instances and clusters with each other, and warnings about valid ones."""
+"""Checks that compare instances and clusters with each other, and warnings about settings."""
 
 import itertools
 import re

@@ -1,4 +1,7 @@
-"""The check that a data directory, which is deleted with its owner, has no other use."""
+"""Checks that a data directory does not overlap with a directory that has another use.
+
+A data directory is deleted with its instance, and any other files in it would be deleted too.
+"""
 
 from collections.abc import Mapping, Sequence
 from pathlib import PurePosixPath
@@ -73,7 +76,7 @@ def check(
 def _would_share_files(data: str, clusters: Sequence[ClusterBuilder]) -> bool:
     """Return whether `data` overlaps with a directory that these clusters really use.
 
-    Return False for a subdirectory of an `_OWN` directory that none of them uses, such as the
+    A path below an `_OWN` directory does not count if no cluster uses that path. An example is the
     directory of another etcd version.
     """
     for cluster in clusters:

@@ -1,4 +1,9 @@
-"""Clients whose delivery would touch what belongs to another client, or to a member."""
+"""Finds clients whose files or systemd unit would clash with another client or a member.
+
+An update copies each client's files to the servers in its `hosts` (the delivery). On a shared
+machine, these paths must not overlap with the paths of another client or of an etcd member, and the
+client's unit must not be etcd's.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass

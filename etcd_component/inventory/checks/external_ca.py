@@ -51,7 +51,7 @@ class CaCheckResult:
     """The result of the checks."""
 
     cert: str
-    """The CA's certificates as PEM. If a key identified the signing one, it comes first."""
+    """The CA's certificates as PEM. If the private key matched a certificate, that comes first."""
     problems: tuple[CaProblem, ...] = ()
     warning: str | None = None
 

@@ -1,7 +1,8 @@
-"""Warnings about settings of a previous tool that apply to a member, but have no effect here.
+"""Warns of variables of other deployment tools that a member has, but that have no effect here.
 
-Other playbooks may still need these settings, so setting the equivalent parameter also silences the
-warning. No warning repeats a value, because the URL of a proxy may have a password.
+Examples are Pigsty's and kubespray's variables for a proxy. Other playbooks may still need them, so
+the user need not delete one: setting the equivalent parameter also silences the warning. No warning
+repeats a value, because the URL of a proxy may have a password.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -17,10 +18,12 @@ from etcd_component.model.errors import Diagnostics
 
 
 def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
-    """Warn of each setting of a previous tool whose equivalent parameter is unset.
+    """Warn of each variable of another tool whose equivalent parameter is unset.
 
-    Skip a setting if the parameter would have no effect either. Also skip one of `former.PLACES`
-    that is the same for all members, and one of `former.AMBIGUOUS` that the cluster only inherits.
+    There is no warning in these cases:
+    - The parameter would have no effect either.
+    - The variable is in `former.PLACES`, and has the same value for all members.
+    - The variable is in `former.AMBIGUOUS`, and the cluster only inherits it.
     """
     for cluster in clusters:
         members = [
@@ -43,7 +46,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
 
 
 def _non_default_settings(vars_: Vars) -> Iterator[tuple[str, Located]]:
-    """Yield the previous tool's variables and entries that are set to a non-default value."""
+    """Yield the path and value of each variable of another tool that is not at its default."""
     for name in vars_.keys() & former.NAMES:
         located = vars_[name]
         entries = located.value.items() if isinstance(located.value, Mapping) else ()

@@ -18,9 +18,9 @@ _FIX: Final = "use the address 127.0.0.1, or 0.0.0.0 for all addresses of each m
 def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
     """Report an address in `listen-metrics-urls` that not all members have.
 
-    It is an error if the address belongs to one member and the option is new for another. Otherwise
-    it is a warning: members that already have the option may be running, on machines with
-    `ip_nonlocal_bind`.
+    If the address belongs to one member, and the option is new for another member, report an error.
+    Otherwise only warn: members that already have the option may be running well, because
+    `ip_nonlocal_bind` lets them bind to an address that their machine lacks.
     """
     for cluster in clusters:
         urls, members = cluster.settings.options.get(_KEY, ""), cluster.cluster().present

@@ -55,7 +55,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
 
 
 def check_settings(settings: StackSettings, diagnostics: Diagnostics) -> None:
-    """Warn of placeholders in the stack's settings, and in the defaults of the site file."""
+    """Warn of placeholders in the stack's settings, and in the shared defaults (`ETCD_SITE`)."""
     own = [
         Located(v, f"{NAMESPACE}:{key}") for key, v in settings.own.items() if key not in OBJECTS
     ]

@@ -188,7 +188,8 @@ def _unused_certificate_parameters(cluster: ClusterBuilder) -> Iterator[tuple[st
         yield from ((name, reason) for name in ("etcd_ca_cert", "etcd_ca_key"))
     numbers = [each for each in settings.authorities if isinstance(each, int)]
     days = {cluster.previous.pki.ca(number).hours // _HOURS for number in numbers}
-    # etcd_ca_days must not be below etcd_cert_days, so it may be needed even if no CA gets it.
+    # Validation refuses an etcd_ca_days below etcd_cert_days. So with long-lived certificates the
+    # user has to set etcd_ca_days, even if no new CA is generated.
     is_needed = settings.cert_days > PARAMETERS["etcd_ca_days"].default
     if days.isdisjoint({0, settings.ca_days}) and not is_needed:
         yield "etcd_ca_days", "only a CA that is yet to be generated gets it. Delete it until then"
@@ -207,7 +208,7 @@ def _unused_certificate_parameters(cluster: ClusterBuilder) -> Iterator[tuple[st
 
 
 def _lacks_a_name(cluster: ClusterBuilder) -> bool:
-    """Return whether a certificate from before the adoption lacks one of `etcd_cert_names`."""
+    """Return whether a certificate kept from an adopted cluster lacks a name in `cert_names`."""
     kept = cluster.previous.pki.kept_certificates
     return any(
         not {*each.instance.cert_names} <= {name.lower() for name in certificate.names}
@@ -221,7 +222,8 @@ def check_settings(
 ) -> None:
     """Warn of the stack's own settings that nothing uses.
 
-    The site file's settings get no warning, because they are only defaults.
+    Settings from the file that several stacks share (`ETCD_SITE`) get no warning, because they are
+    only defaults.
     """
     own = settings.own
     for key in own.keys() & _OVERRIDDEN_BY.keys():
@@ -237,9 +239,9 @@ def check_settings(
 
 
 def _why_unused(key: str, settings: StackSettings, clusters: Sequence[ClusterBuilder]) -> str:
-    """Return why no cluster or machine uses a setting's value; empty if one does."""
+    """Return why no cluster or machine uses a setting's value; empty if the value is used."""
     name, is_login = _OVERRIDDEN_BY[key], key.startswith("ssh")
-    # The monitor and a bastion may use the login too.
+    # The monitor and a bastion may use the SSH settings too, so count the setting as used.
     if is_login and (settings.monitor or settings.context.login_settings.bastion):
         return ""
     reasons = []

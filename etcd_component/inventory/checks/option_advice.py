@@ -75,12 +75,12 @@ _UNUSED: Final = {
     "host-whitelist": "etcd checks it only for clients without TLS, and there are none. Delete it",
     "self-signed-cert-validity": Text("etcd issues no certificates itself. Use {etcd_cert_days}"),
 }
-"""The options of features that are off in every cluster."""
+"""The options of features that are off in every cluster, each with the text of its warning."""
 
 _LISTENER: Final = re.compile(r"https?://[^/]*:[0-9]+|unixs?:.+")
 _HOST_NAME: Final = re.compile(r"https?://(?!localhost:)[^:\[]*[A-Za-z]")
 _SHORT: Final = re.compile(r"backend-batch|compaction-sleep|warning-|watch-progress")
-"""Durations for which milliseconds are usual. The others are seconds to hours."""
+"""Matches the options whose durations are usually milliseconds, not seconds to hours."""
 
 
 def warnings(
@@ -139,7 +139,7 @@ def _disabled_feature_warnings(
 def cipher_suite_warnings(configured: Mapping[str, Any]) -> Iterator[str]:
     """Yield a warning if no cipher suite works with a member's ECDSA key.
 
-    The review of an update refuses some of these configurations.
+    The checks before an update also refuse some of these configurations.
     """
     suites = configured.get("cipher-suites", ())
     if suites and "_ECDSA_" not in str(suites) and not [*_start_failures(configured)]:

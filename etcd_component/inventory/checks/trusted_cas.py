@@ -1,4 +1,4 @@
-"""Checks of the CAs that a cluster trusts, and of the one that signs."""
+"""Checks of the CAs that a cluster trusts, and of the CA that signs its certificates."""
 
 from dataclasses import replace
 
@@ -17,13 +17,14 @@ PLACEHOLDER_DOMAIN = ".unknown.invalid"
 def check(settings: Settings, vars_: Vars, diagnostics: Diagnostics, *, is_adopted: bool) -> None:
     """Check that one of the trusted CAs signs, and that its certificate and key are set.
 
-    With `is_adopted`, the members can keep their certificates, so the CA's key is not required.
+    `is_adopted` means that the stack takes over, or took over, an existing cluster. Its members can
+    keep their certificates, so the CA's key is not required.
     """
     if any(
         name in vars_ and getattr(settings, PARAMETERS[name].field) is None
         for name in ("etcd_ca_trusted", "etcd_ca_signing")
     ):
-        return  # An invalid value has been reported.
+        return  # One of the two is invalid, which has already been reported.
     trusted, signer = settings.authorities, settings.signer
     names = ", ".join(str(authority) for authority in trusted)
     if len(settings.ca_trusted or ()) > 1 and settings.ca_signing is None:

@@ -1,7 +1,8 @@
 """The groups of an inventory as Ansible reads them: a graph below `all`, with variables.
 
-All definitions of a name are one group. Contradicting definitions are errors, where Ansible takes
-the last one. Each group and each line is visited a fixed number of times.
+All definitions of a name form one group. Contradicting definitions are errors here, whereas Ansible
+takes the last one. A "line" is the entry of a host below the `hosts` of one group. To keep large
+inventories fast, each group and each line is visited a fixed number of times.
 """
 
 import itertools
@@ -45,9 +46,9 @@ class GraphNode:
 
     name: str
     first: tuple[bool, str] | None = None
-    """Whether the group's main definition lacks hosts, and the location of that definition.
+    """The pair (has no hosts, location) of the definition that messages point to.
 
-    The main definition is the one with the smallest such pair, so a definition with hosts is
+    Of all definitions of the group, the smallest pair is kept, so a definition with hosts is
     preferred.
     """
     hosts: dict[str, Line] = field(default_factory=dict)
@@ -111,8 +112,9 @@ class Graph:
         """
         keys = [*map(str, body)] if isinstance(body, Mapping) else []
         is_host = "etcd_seq" in keys
-        # A host may be named like a parameter that a later release added. So only a name in
-        # `RESERVED` marks a host with variables as a misplaced parameter.
+        # An existing inventory may have a host with the name of a parameter that was added in a
+        # later release. So a host with variables counts as a misplaced parameter only if its name
+        # is in `RESERVED`, which omits those newer names.
         names = variables.RESERVED if role == "host" and keys else variables.NAMES
         if name in names and body not in (None, {}) and variables.NAMES.isdisjoint(keys):
             fix = "move it below the vars of a group, or indent it below a host"
@@ -162,12 +164,12 @@ class Graph:
         return {body: None} if is_name else self._read_mapping(location, body)
 
     def add_line(self, node: GraphNode, line: Line) -> None:
-        """Add a host to a group, or variables to its line there."""
+        """Add a host to a group. If the group already lists the host, merge the variables."""
         name = str(line.key)
         if existing := node.hosts.get(name):
             vars_ = dict(existing.vars)
             self.merge(vars_, line.vars)
-            # The line with the etcd_seq is the location of the host.
+            # Messages about the host point to the line that has its etcd_seq.
             first = line if "etcd_seq" in line.vars else existing
             line = Line(first.key, first.location, vars_, first.position)
         else:

@@ -1,6 +1,8 @@
-"""The groups of an inventory that are clusters, their hosts, and the variables that apply to each.
+"""Finds the inventory's groups that are clusters, with their hosts and variables.
 
-Variables apply as in Ansible, except that a machine in several clusters has separate ones for each.
+A group is a cluster if its hosts have an `etcd_seq`. A host's "line" is its entry below the `hosts`
+of one group, so a host in several groups has several lines. Variables apply as in Ansible, except
+that a machine in several clusters has separate variables for each cluster.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -166,10 +168,10 @@ class _Clusters:
                 node.hosts[name] = replace(line, vars=rest)
 
     def _only_cluster(self) -> GraphNode | None:
-        """Return the group `etcd`, if the groups with an etcd_seq cannot be clusters of their own.
+        """Return the group `etcd` if `etcd_seq` seems to be scattered over other groups; else None.
 
-        That happens because `ansible-inventory --yaml` writes a host's variables on its first line,
-        in whichever group that is.
+        `ansible-inventory --yaml` writes a host's variables on its first line, in whichever group
+        that is. Such groups have hosts with an `etcd_seq`, but are not clusters of their own.
         """
         nodes, numbered = self._graph.nodes, self._groups_with_instances()
         named = {n.name for n in nodes.values() if "etcd_cluster" in {*n.vars, *n.file_vars}}
@@ -272,10 +274,10 @@ class _Clusters:
         return {**_common_cluster_vars(hosts), **vars_}
 
     def _build_host(self, node: GraphNode, name: str, *, is_shared: bool) -> Host:
-        """Return a host with its variables. As in Ansible, those of any line apply in all groups.
+        """Return a host with its variables. As in Ansible, variables on any of its lines apply.
 
-        If the machine has several instances (`is_shared`), only the variables of the login and of
-        previous tools carry over from other lines.
+        If the machine has several instances (`is_shared`), only the `ansible_*` variables and the
+        variables of other deployment tools (`former_variables`) carry over from its other lines.
         """
         own = node.hosts[name]
 
@@ -349,9 +351,10 @@ class _Clusters:
                 self._diagnostics.warn(f"{located.location} applies to no instance: {reason}")
 
     def _report_replaced_mappings(self, used: set[GraphNode], groups: Sequence[Group]) -> None:
-        """Warn of inherited entries that no cluster gets, because each overrides the whole value.
+        """Warn of inherited entries that no cluster gets, because clusters override the variable.
 
-        This covers the fields of mappings, and `etcd_revoked`.
+        As in Ansible, an override replaces the whole value and merges nothing. The check covers the
+        keys of mappings, and the serial numbers in `etcd_revoked`.
         """
         applied = {located.location for group in groups for located in group.vars.values()}
         fields: dict[str, set[Any]] = {}
@@ -394,13 +397,16 @@ class _Clusters:
             for name, located in (each for vars_ in lines for each in _etcd_vars(vars_)):
                 if name in copied and variables.agree(name, copied[name].value, located.value):
                     continue
-                if located.location not in reported:  # once for a range
+                if located.location not in reported:  # A range of hosts shares one location.
                     reported.add(located.location)
                     fix = "move it to the line with the etcd_seq"
                     variables.report_unusable(located, f"{name} {problem}", fix, self._diagnostics)
 
     def _report_outsiders(self, members: Mapping[str, object]) -> None:
-        """Warn of hosts in the children of a cluster's group, which Ansible counts as its hosts."""
+        """Warn of hosts that are in a child group of a cluster's group, but are not members.
+
+        Ansible counts them as hosts of the cluster's group, but here only direct hosts are members.
+        """
         above: dict[GraphNode, GraphNode] = {}
         for node in self._graph.nodes.values():
             if node in self._clusters and node.name != ALL:

@@ -14,15 +14,15 @@ from etcd_component.model.errors import ConfigurationError
 MAX_BYTES: Final = 64 * 1024**2
 """The size of one file."""
 MAX_VALUES: Final = 250_000
-"""Keys and values as written, without the variables of other programs."""
+"""The number of keys and values as written, without the variables of other programs."""
 MAX_EXPANDED: Final = 1_000_000
-"""All keys and values, with expanded aliases."""
+"""The number of all keys and values after YAML aliases are expanded."""
 TEXT_PER_VALUE: Final = 100
 """A string counts as one more value for each run of this many characters."""
 MAX_DEPTH: Final = 40
 """Nested mappings and lists. An inventory has six levels; too many exhaust Python's stack."""
 MAX_NAME: Final = 255
-"""Characters in the name of a group or host, which each location repeats."""
+"""The length of a group's or host's name, which is copied into every location below it."""
 MAX_GROUPS: Final = 20_000
 MAX_HOSTS: Final = 100_000
 """Lines below `hosts`, with expanded ranges."""
@@ -40,7 +40,7 @@ TOO_DEEP: Final = f"mappings and lists are nested deeper than the limit of {MAX_
 
 @dataclass(slots=True)
 class Budget:
-    """What is left of the limits that an inventory shares with its files of variables."""
+    """How many more keys and values the inventory and its variable files may have together."""
 
     values: int = MAX_VALUES
     expanded: int = MAX_EXPANDED

@@ -1,4 +1,4 @@
-"""Lookup of any group or host of an inventory, which the `hosts` of a client may name."""
+"""Looks up any group or host of an inventory, because a client's `hosts` may name any of them."""
 
 from collections.abc import Collection
 
@@ -8,7 +8,7 @@ from etcd_component.inventory.reading.vars_folders import GROUPS, HOSTS, VarsFol
 
 
 class OtherHosts:
-    """Queries on a closed `Graph`. Variable files are read only for the hosts that are queried."""
+    """Queries on a `Graph` after its `close`. Variable files are read only for queried hosts."""
 
     def __init__(self, graph: Graph, folders: VarsFolders | None) -> None:
         self._graph, self._folders = graph, folders

@@ -20,7 +20,11 @@ _PLAY: Final = re.compile(r"^- +(?:name|hosts|[\w.]*import_playbook):", re.MULTI
 
 
 def find_candidates(inventory: Path) -> set[Path]:
-    """Return the resolved candidates, from the inventory's directory up to the repository root."""
+    """Return the resolved directories that may hold a playbook for this inventory.
+
+    The search goes from the inventory's directory up to the repository root. The inventory's own
+    directory is left out.
+    """
     own = _resolve(inventory.parent)
     found: set[Path] = set()
     for start in {own, _resolve(inventory).parent}:

@@ -1,8 +1,8 @@
-"""The variables of a group or a host: this program's, and mistakes that were meant for it.
+"""Picks this program's variables from a group or host, and reports likely mistakes.
 
-An inventory may hold variables of other programs, so an unknown name is not an error. Wrong
-indentation is reported: a parameter inside such a variable, or a parameter's field outside the
-parameter.
+An inventory may hold variables of other programs, so an unknown name can be an error only if it
+begins with `etcd_` or looks like a misspelt parameter. Wrong indentation is reported too: a
+parameter inside another program's variable, or a parameter's field outside the parameter.
 """
 
 import functools
@@ -35,7 +35,11 @@ GROUP_PRIORITY: Final = "ansible_group_priority"
 NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *deprecated.PARAMETERS])
 """All names that have an effect."""
 RESERVED: Final = NAMES - parameters.ADDED_LATER
-"""The names that count as this program's wherever they appear."""
+"""The names that count as this program's wherever they appear.
+
+Parameters of later releases are left out, because an existing inventory may use those names for
+another Ansible role.
+"""
 _READ: Final = frozenset([*NAMES, *SECTIONS, GROUP_PRIORITY])
 _SETTINGS: Final = frozenset(key for key in stack_config.KEYS if not key.islower())
 _IN_KEY: Final = re.compile(r"[^A-Za-z0-9_]*([a-z0-9_]+)(?:[^A-Za-z0-9_.-].*)?", re.DOTALL)
@@ -141,7 +145,8 @@ def _report_other_roles(prefix: str, names: Sequence[str], diagnostics: Diagnost
 def _is_cut_off_value(name: str, value: Any, before: Any, cut: Any) -> bool:
     """Return whether a variable may be the `y` of `{PARAMETER: x,y}`, split off by the comma.
 
-    Pulumi passes the missing value of such a key as "".
+    `before` is the preceding key, and `cut` is that key's value. YAML reads `y` as a key without a
+    value, and Pulumi passes the missing value as "".
     """
     if value not in (None, "") or before not in PARAMETERS or isinstance(cut, bool):
         return False
@@ -251,8 +256,9 @@ def _why_ignored(name: str, value: Any, siblings: Mapping[Any, Any]) -> str | No
     for parameter, belongs in _BELONGS_TO.items():
         if parameter in siblings and belongs(name, value):
             return f"if it belongs to {parameter}, indent it more"
-    # Report these names only beside `etcd_*` variables; elsewhere `checks.former_settings` handles
-    # them. It always handles no_proxy, which is also an environment variable.
+    # Report a parameter that lacks `etcd_` only if it stands beside `etcd_*` variables.
+    # `checks.former_settings` handles the other cases, and always no_proxy, which is also an
+    # environment variable.
     lacks_prefix = name in former_variables.WITHOUT_PREFIX and name != "no_proxy"
     is_among_ours = lacks_prefix and any(str(key).startswith("etcd_") for key in siblings)
     if is_among_ours or name in {"safeguard", "rm_data", "learner"}:

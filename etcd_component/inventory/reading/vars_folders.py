@@ -4,8 +4,8 @@ For a group or host, the first of NAME, NAME.yml, NAME.yaml and NAME.json is rea
 directory, its files are read in the order of their names, and later ones override earlier ones.
 
 A file that names no variable of this program belongs to other programs. It is not parsed, and
-counts against no limit. The same holds for the file of a host or group without members, unless the
-file has a parameter of etcd.
+counts against no limit. A file for a host that is no etcd member, or for a group without members,
+is skipped too, unless it has an `etcd_*` parameter.
 """
 
 import os
@@ -264,7 +264,10 @@ def _stems(name: str) -> list[str]:
 
 
 def _may_matter(content: str) -> bool:
-    """Return whether a file mentions a variable of this program, or sets a previous tool's."""
+    """Return whether a file mentions this program's variables, or sets another tool's.
+
+    The variables of other deployment tools that count are those in `former_variables`.
+    """
     if _OURS.search(content.lower()):
         return True
     if not (first := _FIRST_LINE.search(content)):

@@ -34,9 +34,10 @@ _FOR_LIBYAML: Final = (
     (re.compile(r":(?=[],}])"), ": "),  # {a:, b:}
     (re.compile(r"\n( +)\t"), r"\n\1x"),  # a tab at the start of a block of text
 )
-"""Syntax that only the Python parser accepts, and replacements that libyaml can count.
+"""Syntax that only PyYAML's Python parser accepts, with replacements that libyaml accepts.
 
-Each replacement has as many keys and values as the original.
+`_refuse_early` uses libyaml to count a file's keys and values, and no replacement changes that
+count.
 """
 _FEW_VALUES: Final = 10_000
 _FEW_CHARACTERS: Final = 500_000
@@ -82,9 +83,9 @@ def compose(
 
 
 def _refuse_early(content: str, budget: Budget, is_foreign: IsForeign) -> None:
-    """Use libyaml to find an exceeded limit or a late syntax error, and raise it.
+    """Raise an exceeded limit, or a syntax error far into the file, by parsing with libyaml.
 
-    The Python parser would take long to reach either.
+    The slow Python parser would take a long time to reach either problem.
     """
     for pattern, stand_in in _FOR_LIBYAML:
         content = pattern.sub(stand_in, content)

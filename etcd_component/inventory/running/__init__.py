@@ -1,1 +1,1 @@
-"""Generates the inventory that describes an already running etcd cluster, for its adoption."""
+"""Generates the inventory with which a stack takes over (adopts) a running etcd cluster."""

@@ -1,4 +1,7 @@
-"""Builds the inventory group that adopts a running cluster as it is. Does no I/O."""
+"""Builds the inventory group with which a stack takes over (adopts) a running cluster.
+
+The group describes the cluster as an inspection of its members found it. Nothing here performs I/O.
+"""
 
 import contextlib
 import json
@@ -46,7 +49,10 @@ class Description:
     new one.
     """
     cert_clients: list[str] = field(default_factory=list)
-    """The clients that log in by certificate. etcd does not know their kinds."""
+    """The clients that log in by certificate.
+
+    Only their names are listed, because etcd does not know the `kind` that `etcd_clients` needs.
+    """
     other_roles: list[str] = field(default_factory=list)
     """The roles whose names or permissions an inventory cannot express."""
     targets: dict[str, Any] = field(default_factory=dict)
@@ -143,7 +149,7 @@ def _pop_common_vars(hosts: Mapping[str, dict[str, Any]]) -> dict[str, Any]:
 def _settings_vars(members: Collection[Found]) -> dict[str, Any]:
     """Return the parameters for the first member's settings.
 
-    The preview lists where other members differ.
+    Other members may differ, which the preview of the adoption then lists.
     """
     first, flag = next(iter(members)), "listen-metrics-urls"
     settings = dict(first.settings)
@@ -161,7 +167,10 @@ def _settings_vars(members: Collection[Found]) -> dict[str, Any]:
 
 
 def _higher_quota(members: Collection[Found]) -> dict[str, Any]:
-    """Return a higher quota if adopting one of our own clusters needs it to clear NOSPACE."""
+    """Return a higher quota if the adoption needs one to clear NOSPACE; else an empty dict.
+
+    This applies only to a cluster that this program installed.
+    """
     first, largest = next(iter(members)), max(members, key=lambda each: each.database_size)
     present = as_number(first.settings.get(key_of(Settings, "quota_bytes"), ""))
     if not (largest.installed and largest.is_full) or has_room(largest, present):

@@ -1,4 +1,7 @@
-"""Chooses the `etcd_version` for the adoption of running members. Does no I/O."""
+"""Chooses the `etcd_version` with which a stack takes over (adopts) running members.
+
+Nothing here performs I/O.
+"""
 
 from collections.abc import Collection
 
@@ -16,11 +19,12 @@ from etcd_component.shared.adoption.found import Found, oldest_version
 def propose(members: Collection[Found]) -> str:
     """Return the release that the adoption should give all members.
 
-    That is the newest running release. Use the newest release of its minor version instead if it is
-    too old, or if upgrading to it would lock Patroni out of the member list.
+    Usually that is the newest release that a member runs. If that release is too old to be
+    supported, or upgrading to it would lock Patroni out of the member list, return the newest known
+    release of the same minor version.
 
-    If another stack installed all members, return the oldest running release. That reverts a
-    half-done change of the version.
+    If this program installed all members, for another stack, return the oldest running release.
+    That reverts a half-done change of the version.
     """
     if all(found.installed for found in members):
         return oldest_version(members)

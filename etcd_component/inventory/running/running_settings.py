@@ -33,9 +33,9 @@ _KEY_OF_FLAG: Final = {
     "experimental-snapshot-catchup-entries": "experimental-snapshot-catch-up-entries"
 }
 _FORMER_UNIT: Final = ("log-outputs", "enable-log-rotation", "log-rotation-config-json")
-"""Logging settings that are not carried over from the previous unit.
+"""Logging settings that are dropped when this program takes over a running etcd.
 
-Our unit logs to the journal, and cannot write files outside the data directory.
+This program's systemd unit logs to the journal, and cannot write files outside the data directory.
 """
 _CHECKS: Final = (
     "experimental-initial-corrupt-check",

@@ -1,4 +1,4 @@
-"""The fields of roles, users and clients: see `declarations`."""
+"""Declares the fields of roles, users and clients. `declarations` explains the format."""
 
 from collections.abc import Iterable
 from typing import Any, Final, get_args

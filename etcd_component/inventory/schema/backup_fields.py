@@ -1,4 +1,4 @@
-"""The fields of `etcd_backup` and its targets: see `declarations`."""
+"""Declares the fields of `etcd_backup`, of its targets, and of `etcd_restore`."""
 
 from typing import Final, get_args
 

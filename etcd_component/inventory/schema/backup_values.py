@@ -1,4 +1,4 @@
-"""Readers of backup settings, which people paste from other tools."""
+"""Readers of backup settings. They accept or explain values pasted from other tools."""
 
 import re
 import shlex

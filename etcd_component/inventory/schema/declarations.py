@@ -28,7 +28,7 @@ class Level(enum.Enum):
     INSTANCE = "host"
     """On the host only."""
     EITHER = "both"
-    """In the vars, and on a host that differs."""
+    """In the vars of the group, or on a host, whose value then overrides the group's."""
 
 
 class Effect(enum.Enum):
@@ -84,7 +84,7 @@ class Parameter(Declaration):
     level: Level = Level.CLUSTER
     effect: Effect = Effect.ONLINE
     promoted_from: str = ""
-    """The key of `etcd_options` that sets the same; see `from_option`."""
+    """The key in `etcd_options` that sets the same etcd option; see `from_option`."""
 
     @classmethod
     def from_option(
@@ -97,10 +97,11 @@ class Parameter(Declaration):
         unset: str,
         example: Any,
     ) -> Self:
-        """Promote a `key` of `etcd_options` to a parameter. The option stays valid.
+        """Declare a parameter as another way to set the `key` of `etcd_options`.
 
-        Like the option, it applies to the whole cluster and has no default: while it is unset,
-        etcd's configuration stays as it was. `unset` says what applies then.
+        Such a parameter is called promoted, and the option stays valid. Like the option, the
+        parameter applies to the whole cluster and has no default: while it is unset, etcd's
+        configuration stays as it was. `unset` says what applies then.
         """
         return cls(
             name,

@@ -1,4 +1,4 @@
-"""The fields of a client that say where an update delivers its files: see `declarations`."""
+"""Declares the fields of a client that say to which servers and paths its files are copied."""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -26,7 +26,10 @@ SERVER_FIELDS: Final = (
 
 
 def _hosts(value: Any) -> Any:
-    """Check the outer form. The entries are read once the whole inventory is known."""
+    """Check that `hosts` is a non-empty string, list or mapping.
+
+    Its entries are read later, once the whole inventory is known.
+    """
     fix = 'list the servers, such as ["10.10.20.10"]' + either(", or name their group", "")
     if not isinstance(value, str | list | tuple | Mapping):
         raise InvalidValue(f"it is {values.kind(value)}", fix)

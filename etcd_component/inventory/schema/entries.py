@@ -1,4 +1,4 @@
-"""Mappings with declared fields, such as a client or a backup target."""
+"""Reads mappings that have declared fields, such as a client or a backup target."""
 
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar

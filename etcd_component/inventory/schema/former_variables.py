@@ -33,7 +33,7 @@ AMBIGUOUS: Final = frozenset({
 })  # fmt: skip
 """Names that get a warning only if a member or its cluster's group sets them.
 
-In other groups they have other meanings.
+In other groups, a name such as `backup` may well be meant for another program.
 """
 PLACES: Final = ("region", "site", "location", "datacenter", "data_center", "dc", "room")
 """Variables that are taken for a zone only if their values differ between members.

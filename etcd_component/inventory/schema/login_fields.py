@@ -1,4 +1,4 @@
-"""The parameters of an SSH login, which members, the monitor and servers of clients share."""
+"""The parameters of an SSH login, for members, the monitor and the machines that run clients."""
 
 from typing import Final
 

@@ -30,8 +30,9 @@ ADDED_LATER: Final = frozenset({
 })  # fmt: skip
 """The parameters added since release 0.3, the first to read `group_vars` and `host_vars`.
 
-A working inventory may already have another role's variable with such a name, wherever an unknown
-name is not an error. In those places these names must not cause an error either.
+In some places, such as those folders, an unknown name is not an error. An existing inventory may
+therefore use one of these names there for another Ansible role. To keep that inventory working,
+these names must not cause an error in such places.
 """
 
 ANSIBLE_ALIASES: Final = MappingProxyType(
@@ -167,16 +168,21 @@ def level_of(name: str) -> Level | None:
 
 
 def is_for_another_role(name: str, siblings: Container[Any]) -> bool:
-    """Return whether a known role needs this variable, and no parameter should replace it.
+    """Return whether a variable belongs to a known Ansible role, and so is not a mistake.
 
-    If the variable has an equivalent parameter, that parameter must be among `siblings`.
+    A variable that has an equivalent parameter counts only if that parameter is among `siblings`
+    too. Otherwise the user probably meant to set the parameter.
     """
     is_translated = name in _IN_OTHER_ROLES and _IN_OTHER_ROLES[name] in siblings
     return is_translated or name in _ONLY_IN_OTHER_ROLES
 
 
 def resembles_only_a_later_name(name: str) -> bool:
-    """Return whether `check_name` rejects a name like `ec2_zone` only due to `ADDED_LATER`."""
+    """Return whether a name lacks `etcd_` and resembles no parameter outside `ADDED_LATER`.
+
+    For example, `check_name` takes `ec2_zone` for a misspelt `etcd_zone`. Earlier releases accepted
+    such a name, so the caller only warns.
+    """
     earlier = PARAMETERS.keys() - ADDED_LATER
     return not (_has_our_prefix(name) or closest(name, earlier, typos_only=True))
 

@@ -66,7 +66,11 @@ class Verbatim(str):
 
 
 class Uncut(dict[str, Any]):
-    """Variables from a file, where no comma can have cut a value short as in `{a: x,y}`."""
+    """Variables from a file in which no comma has cut a value short.
+
+    In YAML's `{a: x,y}`, the comma ends the value and makes `y` a key. The parser returns this
+    class if it has ruled that mistake out, so that no warning about it is given.
+    """
 
 
 def format_value(value: Any) -> str:
@@ -89,7 +93,10 @@ class Located:
     value: Any = dataclasses.field(repr=False)
     location: str
     may_be_foreign: bool = False
-    """Whether another role may own this variable. If it cannot be used, it is ignored."""
+    """Whether the variable may belong to another Ansible role.
+
+    If so, an unusable value is ignored with a warning instead of being an error.
+    """
 
 
 def leaves(value: Any, location: str) -> Iterator[Located]:
@@ -150,7 +157,10 @@ def not_text_error(value: Any) -> InvalidValue:
 
 
 def fix_for_text(value: Any, quote: str = "write it in quotes") -> str:
-    """Return the fix for a value that should be text: `quote`, if quotes would help."""
+    """Return the advice for a value that should be text.
+
+    `quote` is the advice for a value that only lacks quotes, such as a number.
+    """
     if isinstance(value, bool):
         return "this is not a switch, so write the value itself, or " + OMIT
     return "write a single value" if isinstance(value, Mapping | list | tuple) else quote

@@ -1,4 +1,4 @@
-"""The error for a character that cannot be seen, in a value that may be a secret."""
+"""Refuses non-printable characters in a value, without showing the value, which may be secret."""
 
 import unicodedata
 from typing import Final

@@ -1,4 +1,4 @@
-"""Readers of the paths and the unit of a client on its servers."""
+"""Readers of a client's directory, configuration file and systemd unit on the client's machines."""
 
 import re
 from typing import Any, Final
@@ -18,7 +18,7 @@ _SHARED: Final = re.compile(
     r"|/etc/(default|sysconfig|etcd|etcd-client|patroni|postgresql|(ssl|pki(/tls)?)(/certs|/private)?"
     r"|kubernetes(/manifests|/pki)?)"
 )
-"""Directories in which other programs have files, some with names like those of a client."""
+"""Directories that other programs use, where a client's files could overwrite theirs."""
 
 
 def directory(value: Any) -> str:

@@ -36,7 +36,11 @@ def node_path(value: Any, fix: str = "write the path from / on") -> str:
 
 
 def data_dir(value: Any) -> str:
-    """Read an absolute path on a node for one instance alone, which may be deleted with it."""
+    """Read the absolute path of a data directory on a node.
+
+    Shared and system directories are refused, because the directory may be deleted with its
+    instance.
+    """
     fix = "use a separate directory, such as /data/etcd or /var/lib/etcd"
     path_ = node_path(value, fix)
     parts = PurePosixPath(path_).parts[1:]

@@ -148,7 +148,7 @@ def ssh_host(value: Any) -> str:
 
 
 def server(value: Any) -> str:
-    """Read the server of a client, as `ssh_host` does."""
+    """Read the address of a machine that runs a client, as `ssh_host` does."""
     if not isinstance(value, str):
         raise InvalidValue(f"it is {kind(value)}, not an address", "write one address in quotes")
     if may_hold_login(value):
@@ -173,7 +173,7 @@ def certificate_names(value: Any) -> tuple[str, ...]:
     for item in items(value, fix):
         name = strip_brackets_or_dot(
             re.sub(r"^(dns|ip|ip address): ?", "", text(item).lower())
-        )  # as for openssl
+        )  # Drop openssl's prefixes.
         try:
             names.add(str(ipaddress.ip_address(name.partition("%")[0])))
         except ValueError:
