@@ -1,8 +1,8 @@
-"""How the program passes its messages to `etcd-cluster` as values.
+"""How the Pulumi program passes structured messages to the `etcd-cluster` command that runs it.
 
 Pulumi's events have no field that a program could set. So `etcd-cluster` puts a `Request` into the
 environment, and the program then appends a line of JSON to each message. Plain `pulumi`, and an
-`etcd-cluster` that asks for another version of this protocol, get only the sentences.
+`etcd-cluster` that asks for another version of this protocol, get only the message's text.
 """
 
 import json
@@ -41,12 +41,12 @@ def request() -> Request | None:
 
 
 def runs_under_cli() -> bool:
-    """Return whether an `etcd-cluster` of any release reads Pulumi's events."""
+    """Return whether `etcd-cluster`, of any release, has started this run of Pulumi."""
     return bool(os.environ.get(_VARIABLE) or os.environ.get(_VARIABLE_UP_TO_0_8))
 
 
 def encode(value: Message) -> str:
-    """Return the text of a diagnostic: the sentences, and then the fields."""
+    """Return the text of a Pulumi diagnostic: the readable message, then its fields as JSON."""
     return str(value) + _MARK + json.dumps(vars(value), ensure_ascii=False)
 
 

@@ -90,7 +90,7 @@ class PulumiCommandLine:
 
     @property
     def is_confirmed_update(self) -> bool:
-        """Whether an update follows its preview without a question, and may change things."""
+        """Whether this is `up --yes` without a flag that limits its changes (`limits_changes`)."""
         is_confirmed = self.is_on("yes") or self.is_on("y")
         return self.command in {"up", "update"} and is_confirmed and not self.limits_changes
 

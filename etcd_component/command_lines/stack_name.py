@@ -14,9 +14,9 @@ class StackName:
     organization: str
     project: str
     name: str
-    """The last part.
+    """The last part, without organization and project.
 
-    It names the stack file, so same-named stacks of two organizations share it.
+    The stack file is named after it, so same-named stacks of two organizations share one file.
     """
 
     @classmethod

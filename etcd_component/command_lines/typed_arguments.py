@@ -1,6 +1,8 @@
-"""Rewrites the commands in advice to what the user of `etcd-cluster` has to type.
+"""Rewrites the commands that messages suggest, so that a user of `etcd-cluster` can paste them.
 
-Messages name `pulumi up` without a stack, because plain `pulumi` and the agent show them too.
+Messages say `pulumi up` without a stack, because plain `pulumi` and the program on the nodes show
+them too. Here such a command becomes `etcd-cluster up`, with the stack and the `-K` that the user
+has typed.
 """
 
 import shlex
@@ -28,14 +30,18 @@ _WITH_SUDO: Final = (
 
 @dataclass(frozen=True, slots=True)
 class TypedArguments:
-    """The arguments of `etcd-cluster` that its advice repeats."""
+    """The arguments that the user gave `etcd-cluster`, which suggested commands must repeat."""
 
     stack: str = ""
     """The stack that the user has named; empty for the selected one."""
     asks_sudo: bool = False
 
     def render(self, text: str) -> str:
-        """Return a message whose commands have these arguments. A plain string stays as it is."""
+        """Return the message with these arguments added to its commands.
+
+        Only a `Text` knows which of its parts are commands, so a plain string is returned
+        unchanged.
+        """
         return spell_commands(text, self.spell)
 
     def spell(self, line: str) -> str:

@@ -1,6 +1,7 @@
 """The cluster model: frozen dataclasses without side effects.
 
-Of this package's other folders, the model imports only `advice` and `etcd_api`.
+Of this package's other folders, the model imports only `advice` (the wording of messages) and
+`etcd_api` (facts about etcd and its versions).
 """
 
 from typing import Any

@@ -1,16 +1,19 @@
-"""A cluster that is taken over while it runs."""
+"""The record of an adoption, in which a stack takes over an etcd cluster that already runs."""
 
 from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
 class Adoption:
-    """What the inspection found before the adoption: the value of the Stash `CLUSTER-adopted`."""
+    """What an inspection of the members found before the adoption.
+
+    It is kept in Pulumi's state, in the `Stash` resource `CLUSTER-adopted`.
+    """
 
     cluster_id: str
     """Lower-case hex without leading zeros."""
     origin: str = "other"
-    """`pigsty`, `ours` or `other`."""
+    """What installed the cluster: `pigsty`, `ours` (this program) or `other`."""
     members: tuple[str, ...] = ()
     """The names of the instances that are adopted. Instances added later join as usual."""
     version: str = ""

@@ -24,9 +24,9 @@ class BackupTarget:
     name: str
     kind: StoreKind
     options: Mapping[str, Any]
-    """Arguments of the agent's store of that kind."""
+    """The settings with which the program on the nodes opens this kind of backup store."""
     secrets: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}), repr=False)
-    """The store's arguments that are secret keys."""
+    """The store's secret settings, such as an S3 secret key or an SFTP private key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +74,7 @@ class Backup:
 
     @property
     def user(self) -> User:
-        """The user that takes snapshots. etcd allows that to the role root only."""
+        """The etcd user that takes snapshots. It has the role root, which snapshots require."""
         return User(USER, (ROOT,), None, self.password_generation)
 
 
@@ -91,19 +91,22 @@ class Restore:
     file: str = ""
     """A snapshot on the machine that runs Pulumi."""
     survivor: str = ""
-    """The instance whose data become the cluster's."""
+    """The surviving instance whose data the whole cluster is restored from."""
     seed: str = ""
-    """The instance that gets the backup first; empty for the first voter."""
+    """The instance that restores the backup, and that the others join; empty: the first voter."""
     keys: tuple[AgeKey, ...] = ()
     """The candidate keys for decrypting an encrypted backup."""
     rm_former_data: bool = False
     """Whether the data from before this restore and earlier ones are deleted."""
     kept: str = ""
-    """The name of data that nodes have kept, such as `member.before-restore-1`."""
+    """The name of a copy of earlier data on the nodes, such as `member.before-restore-1`."""
     skip_backup: bool = False
     """Whether the current data is replaced without a backup of it."""
     done_on: tuple[str, ...] = ()
-    """The instances whose nodes report this restore or a later one, although the state lacks it."""
+    """The instances whose nodes report this restore or a later one as done.
+
+    Set only if Pulumi's state has no record of the restore.
+    """
     last_on_nodes: int = 0
     """The highest restore number that the nodes in `done_on` report."""
     scopes: tuple[str, ...] = ()

@@ -49,13 +49,22 @@ class Instance:
     cert_names: tuple[str, ...] = ()
     """Further DNS names and IP addresses for the member's certificate, in canonical form."""
     listen_address: str | None = None
-    """A further IP address for clients, or the one behind a DNS name; 0.0.0.0 for all."""
+    """A further IP address on which clients are served; 0.0.0.0 for all addresses.
+
+    If the node's address is a DNS name, both ports bind to this address instead of 0.0.0.0.
+    """
     is_absent: bool = False
-    """Whether the review found the machine down, so that this update skips it."""
+    """Whether the checks before this update found the machine down, so the update skips it.
+
+    Unlike a lost instance, it stays a member.
+    """
     zone: str | None = None
     """The machine's failure domain, such as an availability zone."""
     keeps_preference: bool = False
-    """Whether the node keeps an outdated list of preferred leaders, because it is down."""
+    """Whether the machine is down, so its outdated list of preferred leaders is not rewritten.
+
+    That list follows from `etcd_leader_zone`.
+    """
 
     @property
     def name(self) -> str:
@@ -86,7 +95,8 @@ class Instance:
     def client_listen_hosts(self) -> tuple[str, ...]:
         """The addresses that the client port binds to, for URLs.
 
-        They always cover 127.0.0.1, which the agent needs, for example for a member behind NAT.
+        They always cover 127.0.0.1. This project's program on the node (the agent) needs that
+        address, for example for a member behind NAT.
         """
         hosts = [self.node.listen_host] if self.node.is_ip or not self.listen_address else []
         if address := self.listen_address:
@@ -140,7 +150,7 @@ class Cluster:
 
     @property
     def transport(self) -> Transport:
-        """The SSH transport of all steps. Lost instances are ignored, as they have no login."""
+        """The SSH client for the nodes. Lost instances are ignored, as they have no login."""
         return next((each.node.login.transport for each in self.present), Transport.BUILTIN)
 
     @property
@@ -166,7 +176,11 @@ class Cluster:
 
     @property
     def all_users(self) -> tuple[User, ...]:
-        """All users, sorted by name; includes those of clients and of timers, not root."""
+        """All etcd users except root, sorted by name.
+
+        That includes the users of clients, and those of the systemd timers for backups and
+        defragmentation.
+        """
         settings = self.settings
         client_users = (client.user for client in settings.clients)
         timer_users = (timer.user for timer in (settings.backup, settings.defrag) if timer)

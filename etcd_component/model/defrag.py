@@ -6,7 +6,7 @@ from typing import Final
 from etcd_component.model.rbac import ROOT, User
 
 USER: Final = "etcd-defrag"
-"""The user of etcd that the timers log in as."""
+"""The etcd user with which the nodes' systemd timers for defragmentation log in."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,5 +27,8 @@ class Defrag:
 
     @property
     def user(self) -> User:
-        """The user of the timers. Only the role root may defragment, compact and disarm."""
+        """The etcd user of the nodes' timers.
+
+        It has the role root, which etcd requires to defragment, compact and disarm alarms.
+        """
         return User(USER, (ROOT,), None, self.password_generation)

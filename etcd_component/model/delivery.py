@@ -1,4 +1,7 @@
-"""Where an update puts the files of a client that has `hosts`."""
+"""Where an update copies a client's files: the servers in its `hosts`, and the paths there.
+
+A client is a program that uses etcd, such as Patroni. Its files include its certificate and key.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -30,7 +33,7 @@ class Delivery:
     restart: bool = False
     """Whether the unit is restarted for new files. Never for Patroni."""
     is_complete: bool = True
-    """False while some servers are not known, because they come from Outputs."""
+    """False while some servers are unknown, because their Pulumi Outputs have not resolved."""
 
     def assuming(self, recorded: "Delivery | None") -> Self:
         """Return the delivery with the last update's servers in place of the unknown ones."""

@@ -143,9 +143,10 @@ def fields(**renamed: str) -> Callable[[_Class], _Class]:
 def order(fields_: str, *, bool_at: int, or_none: bool = False) -> Callable[[_Class], _Class]:
     """Return a decorator that lets a dataclass take positional arguments in an older order.
 
-    The older order differs from the current one from the index `bool_at` on. It is recognised by a
-    bool at that index (with `or_none`, also by None), where the current field has another type.
-    `fields_` are the older names from there on, separated by spaces.
+    The older order differs from the current one from the index `bool_at` on. `fields_` are the
+    older names from that index on, separated by spaces. A call uses the older order if it has a
+    bool at that index (with `or_none`, also None), because the current field there has another
+    type.
     """
 
     def decorate(cls: Any) -> Any:

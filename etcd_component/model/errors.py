@@ -17,7 +17,11 @@ _SECRET = re.compile(rf"""(?is)(?:({_NAMES})(?:["']:|\s*=|\s*:(?! ))|<hidden>).*
 The match extends to the end of the text, because a secret may have spaces.
 """
 _URN = re.compile(r"'urn:pulumi:[^']*'")
-"""A quoted URN in a fix's command. A key's URN has `privateKey:PrivateKey`, which is no secret."""
+"""A quoted Pulumi URN in a suggested command.
+
+URNs are removed before the search for secrets, because `privateKey:PrivateKey` in the URN of a key
+would match `_SECRET`.
+"""
 
 
 class ReportedError(Exception):
@@ -27,9 +31,11 @@ class ReportedError(Exception):
 @deprecated.fields(place="location", cure="fix")
 @dataclass(frozen=True, slots=True, order=True)
 class ConfigurationError:
-    """One error in the configuration. It is a value, which `InvalidInventory` carries.
+    """One error in the configuration. It is not an exception: `InvalidInventory` carries it.
 
-    It is printed, so no part of it holds a secret. A part may be a `Text`, whose terms `str` keeps.
+    It is printed, so no part of it may hold a secret. A part may be a `Text`, a string that can be
+    reworded for an inventory or for a program's arguments. The result of `str` can still be
+    reworded.
 
     Args:
         location: Where the error is, such as the path of a parameter in the inventory.
@@ -68,7 +74,8 @@ def redact_key(key: object, value: object, known: Container[str] = ()) -> str:
 
 def mask_secret(text: str) -> str:
     """Cut off a text where a secret seems to begin, as in `password=x`."""
-    # Return the same object if there is no secret, so that a `Text` keeps its terms.
+    # Return the same object if there is no secret. `sub` could turn a `Text` into a plain string,
+    # which cannot be reworded for a program's arguments.
     return _SECRET.sub(r"\1<hidden>", text) if _SECRET.search(text) else text
 
 

@@ -1,7 +1,7 @@
 """The keys of etcd's configuration file that fields of the model set.
 
-A field declares its key with `field(metadata=etcd_key(...))`. Its parameter, the rendered file and
-an adoption take the key from there.
+A field declares its key with `field(metadata=etcd_key(...))`. The inventory's parameter, the
+rendered file, and the code that takes over (adopts) a running cluster all read the key from there.
 
 A new field would add its key to every member's file, and so restart all members when this package
 is upgraded. Declare a new parameter with `Parameter.from_option` instead, which needs no field.
@@ -20,7 +20,7 @@ class EtcdKey:
 
     name: str
     etcd_default: str | None = None
-    """What etcd uses without the key, as an adoption shows it; None if that varies."""
+    """The value that etcd uses if the key is unset, as an adoption shows it; None if it varies."""
 
 
 def etcd_key(name: str, *, etcd_default: str | None = None) -> dict[str, EtcdKey]:

@@ -1,4 +1,8 @@
-"""An SSH login on one machine."""
+"""An SSH login on one machine.
+
+A "step" is one command that an update runs on a machine, and is a Pulumi resource. The "servers" of
+a client are the machines that run a program that uses etcd, such as Patroni.
+"""
 
 import shlex
 from dataclasses import dataclass, field
@@ -11,7 +15,7 @@ OWN_USER: Final = ""
 OWN_PORT: Final = 0
 """With `Transport.OPENSSH`, `OWN_USER` and `OWN_PORT` defer to each person's SSH configuration."""
 AUTHORITY: Final = "@cert-authority "
-"""How a pinned `host_key` begins if it is the key of a host CA."""
+"""The prefix of a `host_key` that is the key of an SSH host CA, not of the machine itself."""
 DIAL_SECONDS: Final = 2
 DIAL_ATTEMPTS: Final = 10
 """The limits of `Transport.BUILTIN`, which retries with a growing delay.
@@ -30,11 +34,14 @@ class Transport(StrEnum):
     """The SSH client that runs the steps."""
 
     BUILTIN = "builtin"
-    """The client in Pulumi's plugin. The login is complete, including its private key."""
-    OPENSSH = "openssh"
-    """The system's `ssh`.
+    """The SSH client in Pulumi's `command` provider.
 
-    The login has only the stack's settings, so it is the same for everyone.
+    It reads no SSH configuration, so the `Login` has everything, including the private key.
+    """
+    OPENSSH = "openssh"
+    """The system's `ssh`, with the configuration of the person who runs the update.
+
+    The `Login` has only the stack's settings, so it is the same for everyone.
     """
 
 
@@ -48,7 +55,7 @@ class SudoAttempt(StrEnum):
     ETCD = "etcd"
     SERVERS = "servers"
     NONE = "none"
-    """No password is tried, because the step's recorded launcher cannot supply one."""
+    """No password is tried: the state has release 0.7's script for `ssh`, which cannot give one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +98,7 @@ class Login:
     argument, and for OpenSSH.
     """
     alternatives: "tuple[Login, ...]" = field(default=(), compare=False)
-    """The same login with other private keys, to try until the machine has accepted one."""
+    """The same login with other private keys, to try in turn until the machine accepts a key."""
     known_in: tuple[str, ...] = field(default=(), compare=False)
     """The known_hosts files that have `host_key`, if it was looked up."""
     known_as: str = field(default="", compare=False)
@@ -101,7 +108,7 @@ class Login:
     other_host_keys: tuple[str, ...] = field(default=(), compare=False)
     """Further host keys that `ssh` accepts besides `host_key`, such as others in known_hosts."""
     obstacle: tuple[str, ...] = ()
-    """A problem and its fix, if connections to this server of a client are not allowed."""
+    """Why no connection to this client's server is made, as (problem, fix); empty if allowed."""
     transport: Transport = Transport.BUILTIN
     """The SSH client.
 

@@ -9,7 +9,10 @@ from etcd_component.model import deprecated
 from etcd_component.model.node import Node
 
 RUNBOOK_URL = "docs/alerts.md"
-"""The page that alerts link to by default: a path in this project, which has no public address."""
+"""The page that alerts link to by default.
+
+It is a path in the repository and not a URL, because the project has no public address.
+"""
 LISTEN_ADDRESS, PORT = "127.0.0.1", 8428
 DATA_DIRECTORY = "/var/lib/etcd-monitor"
 
@@ -34,7 +37,7 @@ class Monitor:
     lost: bool = False
     """The machine will never come back: nothing connects to it."""
     former_address: str = ""
-    """The address in the state, if the review found that the machine has a new one; else empty."""
+    """The machine's address in the state, if the checks before an update found it has changed."""
     terms: Terms = field(default=Terms.INVENTORY, compare=False)
     """Whether messages name inventory parameters or a program's arguments."""
     alerts_port: ClassVar[int] = 8880

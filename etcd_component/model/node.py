@@ -62,10 +62,10 @@ class Node:
         return any(key in other.machine_keys for key in self.machine_keys)
 
     def with_transport(self, transport: Transport) -> "Node":
-        """Return a copy with this transport.
+        """Return a copy whose login uses this SSH transport.
 
-        A lost machine has no login to take the transport from, but its recorded steps must keep
-        theirs.
+        This is for a lost machine. Nothing logs in there, but its commands in Pulumi's state must
+        keep the transport that they were recorded with.
         """
         return replace(self, login=replace(self.login, transport=transport))
 

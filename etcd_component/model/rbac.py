@@ -94,7 +94,10 @@ class Client:
     login: LoginMethod = "password"
     """With `certificate`, it has no password."""
     delivery: Delivery | None = None
-    """None without `hosts`: its files are copied by hand."""
+    """The servers and paths that an update copies the client's files to.
+
+    None if the client has no `hosts`: the user then copies the files.
+    """
 
     @property
     def role(self) -> Role:

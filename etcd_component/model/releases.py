@@ -106,9 +106,10 @@ def published_checksums() -> Checksums:
 
 
 def second_hand_sources() -> Mapping[str, str]:
-    """Return the releases whose checksums are not from their SHA256SUMS, with each source.
+    """Return the releases whose checksums are not from etcd's own SHA256SUMS, with the source.
 
-    Any checksums that the user has for such a release replace the project's.
+    If the user supplies any checksum for such a release, all of this project's checksums for that
+    release are dropped.
     """
     return _table("second_hand")
 

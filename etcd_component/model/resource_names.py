@@ -1,7 +1,8 @@
 """The logical names of Pulumi resources.
 
 Each resource is registered under a name made here, and found by the same name in the state of the
-last update.
+last update. A "step" is a resource that runs a command on a machine or uploads a file. A Stash is
+Pulumi's resource that keeps a value in the state.
 """
 
 import ipaddress
@@ -41,11 +42,15 @@ Step = Literal[
     "software",
     "tls",
 ]
-"""A Command or an upload for one instance, or for the monitor, other than a service's."""
+"""The kinds of steps of an instance or of the monitor, except the steps of a `Service`."""
 
 
 class Service(Protocol):
-    """A row of `shared.machine.node_services`, which is in a higher layer."""
+    """An optional part of a node, such as the backup timer or the metrics exporter.
+
+    This is a protocol because the model cannot import `shared.machine.node_services`, which defines
+    the services.
+    """
 
     @property
     def name(self) -> str:
@@ -72,7 +77,7 @@ Record = Literal[
     "ready",
     "restored",
 ]
-"""A value that is remembered about a cluster."""
+"""The kinds of values that a cluster keeps in the state, each in a Stash."""
 
 
 LOST_DATA: Final = "left alone"
@@ -116,7 +121,10 @@ def is_step_of_monitor(name: str) -> bool:
 
 
 def transport(component: str) -> str:
-    """Return the name of the component that records the format of steps which use OpenSSH."""
+    """Return the name of the child component that marks a component's steps as using OpenSSH.
+
+    Its output is the version of the format in which these steps are stored.
+    """
     return f"{component}-transport"
 
 
@@ -151,7 +159,7 @@ def clock(cluster: str) -> str:
 
 
 def servers(cluster: str) -> str:
-    """Return the name of the component that records the servers of a cluster's clients."""
+    """Return the name of the component that records the machines of a cluster's clients."""
     return f"{cluster}-servers"
 
 

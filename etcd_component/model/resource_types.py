@@ -18,7 +18,10 @@ TRANSPORT: Final = "etcd-component:index:Transport"
 
 COMMAND_PLUGIN: Final = "command:"
 PLUGINS: Final = (COMMAND_PLUGIN, "tls:")
-"""How the types of the plugins that we use begin. `state/steps.py` says which are steps."""
+"""The type prefixes of the Pulumi providers that this package uses.
+
+`state/steps.py` says which of their resources run commands on machines.
+"""
 
 LOCAL_COMMAND: Final = "command:local:Command"
 STASH: Final = "pulumi:index:Stash"

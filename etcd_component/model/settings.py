@@ -86,7 +86,7 @@ class Settings:
     )
     log_level: str = field(default="info", metadata=etcd_key("log-level", etcd_default="info"))
     options: Mapping[str, Any] = field(default_factory=lambda: MappingProxyType({}))
-    """Further keys of etcd's configuration file, from `etcd_options` and promoted parameters."""
+    """Further keys of etcd's configuration file, from `etcd_options` or equivalent parameters."""
     root_password: str | None = field(default=None, repr=False)
     """The password of etcd's user root. By default one is generated, and kept in the state."""
     root_password_generation: int = 1
@@ -94,7 +94,10 @@ class Settings:
     roles: tuple[Role, ...] = field(default_factory=tuple)
     """The declared roles, sorted by name. `Cluster.all_roles` adds those of clients."""
     users: tuple[User, ...] = field(default_factory=tuple)
-    """The declared users, sorted by name. `Cluster.all_users` adds those of clients and timers."""
+    """The declared users, sorted by name.
+
+    `Cluster.all_users` adds the users of clients, of backups and of defragmentation.
+    """
     clients: tuple[Client, ...] = field(default_factory=tuple)
     """The programs that use etcd, sorted by name."""
     unmanaged_access: Unmanaged = "report"
@@ -130,7 +133,7 @@ class Settings:
     rm_pkg: bool = False
     """Uninstall the software of a removed instance."""
     auth: bool | None = None
-    """Whether clients must log in. By default they must, unless an adoption found it turned off."""
+    """Whether clients must log in. None means yes, unless an adopted cluster had it turned off."""
     named_peers: bool = True
     """Whether all members' certificates hold the cluster's name, so that peers can require it."""
     pigsty_paths: bool | None = None
@@ -141,9 +144,12 @@ class Settings:
     Empty means this stack's digits. Not a parameter.
     """
     adopt: str | None = None
-    """ID of the running cluster to take over: lower-case hex without leading zeros."""
+    """The ID of a running cluster to take over (adopt): lower-case hex without leading zeros."""
     adoption: Adoption | None = None
-    """What the adoption's inspection found. The review sets it; it is not a parameter."""
+    """What an inspection of the adopted cluster found.
+
+    The checks before an update set it; it is not a parameter.
+    """
     version_is_default: bool = field(default=False, compare=False)
     """Whether `version` is the default, since neither the inventory nor the state names one."""
     final_snapshot: bool = True
@@ -155,7 +161,7 @@ class Settings:
     `prepare` does not allow that yet, but makes a newly generated CA suitable for it.
     """
     leader_zone: str | None = None
-    """The zone in which the leader should be. A leader transfer prefers its voters."""
+    """The zone in which the leader should be. A leader transfer prefers the voters there."""
     proxy: str | None = None
     """URL of the HTTP proxy for the archive and for S3, without a login."""
     proxy_login: str | None = field(default=None, repr=False)
@@ -182,7 +188,7 @@ class Settings:
 
     @property
     def authorities(self) -> tuple[Authority, ...]:
-        """The trusted CAs, in the order of the bundle."""
+        """The trusted CAs, in the order in which the file of trusted certificates lists them."""
         listed = self._listed_authorities
         # Without the external CA's key, the generated CA 1 issues new certificates, so it must be
         # trusted too.
@@ -205,7 +211,7 @@ class Settings:
 
     @property
     def issuer(self) -> Authority:
-        """The CA that issues new certificates: the signer, or without its key a generated one."""
+        """The CA for new certificates: `signer`, or a generated CA if the signer has no key."""
         if not self.keeps_certificates:
             return self.signer
         return next(authority for authority in self.authorities if authority != EXTERNAL)
@@ -219,7 +225,7 @@ class Settings:
         """Return the name of a CA in the state.
 
         An external CA's name contains a hash of its first certificate, the one that signs. So
-        another CA gets another name, but appending the certificates above it keeps the name.
+        another CA gets another name, but appending the certificates of its issuers keeps the name.
         """
         if authority != EXTERNAL:
             return str(authority)
@@ -236,7 +242,7 @@ class Settings:
 
     @property
     def deliveries(self) -> dict[str, Delivery]:
-        """The deliveries of the clients that have `hosts`, by their names."""
+        """The servers and paths that receive each client's files, for the clients with `hosts`."""
         return {each.name: each.delivery for each in self.clients if each.delivery}
 
     def with_deliveries(self, deliveries: Mapping[str, Delivery]) -> "Settings":

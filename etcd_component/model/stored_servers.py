@@ -1,4 +1,7 @@
-"""The format in which the state stores the servers of clients. It may hold private keys."""
+"""The JSON in which Pulumi's state stores the servers that receive each client's files.
+
+The JSON has the servers' SSH logins, so it may hold private keys.
+"""
 
 import json
 from collections.abc import Mapping
@@ -18,13 +21,16 @@ OUTPUT: Final = "deliveries"
 _LEFT_OUT: Final = frozenset(
     {"alternatives", "known_in", "known_as", "known_machines", "resource_ids", "sudo_attempt"}
 )
-"""The fields that describe one run, or the machine that it ran on."""
+"""The fields that are not stored, as they apply only to one run or to the user's machine."""
 _ONLY_OF_OPENSSH: Final = frozenset({"transport", "key_file", "principal"})
 _WITHOUT_PATHS: Final = (
     "the last update had no login there",
     "run `pulumi up`, which says why, and correct that",
 )
-"""What is stored instead of an obstacle that names a file, since the path may be personal."""
+"""The problem and fix that are stored if the real `Login.obstacle` names a file.
+
+With OpenSSH, such a path may be on one person's machine, so it is kept out of the shared state.
+"""
 
 
 def encode(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) -> str:
@@ -57,13 +63,14 @@ def encode(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) -
 def _without_private_keys(login: Login) -> Login:
     """Return the login without its private keys and those of its bastion.
 
-    The caller stores this for a server that has an obstacle, to keep unused keys out of the state.
+    This is for a server to which no connection is made (`Login.obstacle`). Its keys are not needed,
+    so they are kept out of the state.
     """
     bastion = _without_private_keys(login.bastion) if login.bastion else None
     return replace(login, private_key=None, private_key_passphrase=None, bastion=bastion)
 
 
 def decode(text: str) -> dict[str, Delivery]:
-    """Decode the deliveries by client; none for an empty text."""
+    """Return the deliveries by client name; an empty dict for an empty text."""
     stored = node_output.mark_commands_in_json(json.loads(text or "{}"))
     return {name: from_json(Delivery, each) for name, each in stored.items()}

@@ -8,7 +8,10 @@ from etcd_component.advice.text import Text, change_in_both, either, join
 
 
 def join_words(words: Iterable[str]) -> str:
-    """Join words as `a`, `a and b` or `a, b and c`. A `Text` keeps its terms."""
+    """Join words as `a`, `a and b` or `a, b and c`.
+
+    If a word is a `Text`, the result can still be reworded for an inventory or for arguments.
+    """
     *others, last = [*words] or [""]
     if any(isinstance(word, Text) for word in others):
         return join(", ", others) + " and " + last
