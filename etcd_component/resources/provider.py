@@ -43,7 +43,7 @@ other.
 
 
 class _Clusters(pulumi.runtime.ResourceModule):
-    """A resolver from a resource reference among the inputs to the cluster registered here."""
+    """A resolver that turns a resource reference among the inputs into its `EtcdCluster`."""
 
     def __init__(self) -> None:
         self.by_name: dict[str, EtcdCluster] = {}
@@ -60,7 +60,8 @@ class Components(Provider):
 
     def __init__(self, directory: Path) -> None:
         schema = json.loads((directory / "schema.json").read_bytes())
-        # An SDK fetches its plugin by the schema's version, so that must name the tag or commit.
+        # A generated SDK fetches its plugin by the schema's version. So for a plugin from Git, the
+        # version must name the tag or commit.
         if from_git := re.fullmatch(r"resource-.+-v(\d+\.\d+\.\d+.*)", directory.parent.name):
             schema["version"] = from_git[1]
         super().__init__(schema["version"], json.dumps(schema))

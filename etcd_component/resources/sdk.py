@@ -1,7 +1,8 @@
-"""Workarounds that use private interfaces of the Pulumi SDK. None affects another run.
+"""Workarounds that use private interfaces of the Pulumi SDK.
 
-The patches of the resource monitor are in `engine.interceptor`. If a later SDK removes a name that
-is imported here, the import fails. `engine.sdk_check` detects the changes that cause no error.
+No workaround affects another preview or update in the same process. The patches of the resource
+monitor are in `engine.interceptor`. If a later SDK removes a name that is imported here, the import
+fails. `engine.sdk_check` detects the changes that cause no error.
 """
 
 import asyncio
@@ -246,9 +247,9 @@ def show_errors_once() -> None:
 def wait_for(last: Sequence[pulumi.Resource]) -> None:
     """Wait for these resources, which depend on all others, before the SDK starts to wait.
 
-    The SDK checks all Outputs again whenever one resolves. Thirty nodes have nine thousand Outputs,
-    and that check takes a fifth of the run's processor time. Errors are left to the SDK. Source:
-    `wait_for_rpcs` in `pulumi/runtime/stack.py`.
+    This saves time: while the SDK waits, it checks all Outputs again whenever one resolves. Thirty
+    nodes have nine thousand Outputs, and that check takes a fifth of the run's processor time.
+    Errors are left to the SDK. Source: `wait_for_rpcs` in `pulumi/runtime/stack.py`.
     """
 
     async def wait() -> None:

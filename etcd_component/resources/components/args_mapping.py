@@ -1,4 +1,4 @@
-"""Typed arguments as plain dicts and lists."""
+"""Convert a component's typed arguments to plain dicts and lists."""
 
 import dataclasses
 from collections.abc import Mapping

@@ -251,7 +251,7 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
 
     @property
     def registered(self) -> ClusterResources | asyncio.Future[ClusterResources]:
-        """The children, or their future if the cluster was made from arguments. For `Monitor`."""
+        """The children for `Monitor` to read, or a future of them if `args` is not a model."""
         return self._resources
 
     def _read(self, attribute: str) -> Any:

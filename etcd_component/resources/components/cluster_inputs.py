@@ -1,7 +1,8 @@
-"""Turn a cluster's arguments, which may be Outputs, into its reviewed model.
+"""Turn a cluster's arguments, which may be Outputs, into its validated and reviewed model.
 
-A preview does not know every Output. It validates and reviews with an assumed value for each
-unknown Output, and reports whatever depends on such a value as unknown.
+The review is the phase that compares an update with the state and the machines, and refuses it if
+it is unsafe. A preview does not know every Output, so it validates and reviews with an assumed
+value for each unknown Output. Whatever depends on such a value is reported as unknown.
 """
 
 import os
@@ -57,7 +58,8 @@ class ClusterInputs(Inputs):
         )
         self._configuration = review.configuration
         if any(map(is_left_open, assumed.unknown)):
-            # The children must get placeholders, or Pulumi would show an assumed value as certain.
+            # The children must get placeholders, which are sent to Pulumi as unknown values.
+            # Otherwise Pulumi would show an assumed value as certain.
             with_placeholders = await run_in_thread(partial(load, for_resources=True))
             self._configuration = merge_placeholders(
                 review.configuration, assumed, with_placeholders

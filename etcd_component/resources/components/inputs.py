@@ -53,8 +53,8 @@ class Inputs:
     async def resolve_hosts(self) -> dict[str, Any]:
         """Return the `hosts` of each client, with UNKNOWN for an entry that has failed.
 
-        Call this only after the steps are registered. It adds the resources behind these Outputs to
-        `sources`, and the steps must not depend on those resources.
+        Call this only after the cluster's steps are registered. The method adds the resources
+        behind these Outputs to `sources`, and the steps must not depend on those resources.
         """
         return {
             name: await self._resolve_servers(hosts, f"clients.{name}.hosts")
@@ -184,9 +184,9 @@ class Inputs:
         return place.startswith(tuple(self.sources))
 
     def sources_of(self, node: str = "") -> list[pulumi.Resource]:
-        """Return the resources behind the Inputs of `node` and those that all nodes share.
+        """Return the resources behind the Inputs of `node` and behind the shared Inputs.
 
-        `node` is a path such as `nodes[0]`.
+        `node` is a path such as `nodes[0]`. The shared Inputs are the arguments outside `nodes`.
         """
         return [
             resource
@@ -212,7 +212,7 @@ async def run_in_thread(work: Callable[[], _T]) -> _T:
 def output(value: Awaitable[Any], source: pulumi.Resource) -> pulumi.Output[Any]:
     """Return an Output of `value` that depends only on `source`, even if it holds Outputs."""
     inner = pulumi.Output.from_input(value)
-    # Wrap both coroutines in tasks. After a refusal nothing awaits them, and Python would warn
-    # about that.
+    # Wrap both coroutines in tasks. If the update is refused, nothing awaits them, and Python warns
+    # about a coroutine that was never awaited.
     known, secret = map(asyncio.ensure_future, (inner.is_known(), inner.is_secret()))
     return pulumi.Output({source}, inner.future(), known, secret)

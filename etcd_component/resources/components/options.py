@@ -28,7 +28,10 @@ def prepare_options(
 
 
 def apply_protect(model: Cluster, *, protect: bool) -> Cluster:
-    """Return the model with its safeguard on if the component has `protect=True`."""
+    """Return the model with its safeguard on if the component has `protect=True`.
+
+    The safeguard is the setting that blocks the removal of members and of the cluster.
+    """
     if not protect:
         return model
     return replace(model, settings=replace(model.settings, safeguard=True))

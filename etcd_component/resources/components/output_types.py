@@ -1,4 +1,8 @@
-"""The types of a cluster's attributes: plain values if it is made from a model, else Outputs."""
+"""The types of a cluster's attributes.
+
+A cluster that is made from a model has some plain values. A cluster that is made from arguments has
+Outputs in their place.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +19,10 @@ _Item = TypeVar("_Item")
 
 @dataclass(frozen=True)
 class KeyPair:
-    """An `Identity` without its resource, whose outputs include the key of the CA."""
+    """The certificate and key of an `Identity`, in a form that is safe to export.
+
+    The `Identity` also holds its resource, whose outputs include the key of the CA.
+    """
 
     certificate: pulumi.Output[str]
     key: pulumi.Output[str]

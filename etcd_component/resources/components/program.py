@@ -1,4 +1,8 @@
-"""The program for a stack whose configuration has an inventory."""
+"""The Pulumi program for a stack whose configuration has an inventory.
+
+Before it registers any resource, the program reviews the update: it compares the inventory with the
+state and the machines, and refuses an unsafe update.
+"""
 
 import os
 from collections.abc import Mapping, Sequence
@@ -174,7 +178,10 @@ def _settings() -> tuple[GetSetting, list[str]]:
 
 
 def _environment() -> dict[str, str]:
-    """Return the environment plus the project's settings, which inline programs do not inherit."""
+    """Return the environment, with the project's settings added to Pulumi's variable for them.
+
+    An inline program of the Automation API does not inherit that variable.
+    """
     keys = (f"{pulumi.get_project()}:{key}" for key in KEYS)
     values = {key: value for key in keys if (value := pulumi.runtime.get_config(key))}
     return with_configuration(os.environ, values)

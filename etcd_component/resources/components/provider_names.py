@@ -1,4 +1,7 @@
-"""Argument names in other languages: fields are camelCase, and users' map keys are unchanged."""
+"""Translate argument names between Python and Pulumi's other languages.
+
+Fields are camelCase in the other languages. The map keys that users choose stay unchanged.
+"""
 
 import re
 from collections.abc import Iterator, Mapping

@@ -32,7 +32,10 @@ def recorded_outputs(children: ClusterResources, *, protect: bool, retain: bool)
 
 
 def _options(model: Cluster, *, protect: bool, retain: bool) -> dict[str, list[str]]:
-    """Return the names of the resources that have each option; see `state.reading`."""
+    """Return the names of the resources with `protect` and with `retainOnDelete`.
+
+    `state.reading` reads these lists.
+    """
     lost = [each.name for each in model.instances if each.lost]
     retained = [model.name, *lost] if retain else lost
     guarded = [

@@ -11,10 +11,10 @@ from etcd_component.resources.engine.declarations import Declarations
 
 
 def unread_settings(current: run.EngineRun) -> dict[str, Any]:
-    """Return the stack's `etcd:` settings, to warn that they do not apply to arguments.
+    """Return the stack's `etcd:` settings, which a cluster made from arguments ignores.
 
-    Return an empty dict if another cluster came from an inventory, because that cluster uses the
-    settings.
+    The caller warns about them. Return an empty dict if another cluster came from an inventory,
+    because that cluster uses the settings.
     """
     if any(cluster.terms is Terms.INVENTORY for cluster in current.state(Declarations).models):
         return {}

@@ -1,4 +1,7 @@
-"""The delivery after the steps: when it runs, and what waits for it.
+"""Schedule the delivery that follows an update's steps, and expose Outputs that wait for it.
+
+A delivery writes each client's files on its servers (its `hosts`) and reloads its programs. While a
+client's credentials are rotated, the members keep the former ones valid: that is the hold.
 
 A delivery is not a Command. A Command that fails would block every deletion, and a Command that
 hides its failure would never run again. The delivery begins only if all steps have succeeded, so no
@@ -73,8 +76,8 @@ class Deliveries:
     ) -> None:
         """Schedule the delivery, unless this is a preview or there is nothing to deliver.
 
-        `bundles` and `passwords` are the declared values. `credentials` are the same as for
-        `primaries.report`.
+        `bundles` and `passwords` are the declared values. `credentials` are the CAs, a client's
+        certificate and key, and root's password, as they are after `steps`.
         """
         self._context, self._steps, self._servers = context, steps, servers
         self._plan = plan = context.plan.delivery
@@ -146,7 +149,7 @@ class Deliveries:
         return any(step.pulumi_resource_name in failed for step in self._steps)
 
     async def _prepare(self) -> tuple[Goal, Site] | None:
-        """Return the delivery's goal and site, or None if a step has left a value unknown."""
+        """Return the arguments of `Procedure`, or None if a step has left a value unknown."""
         context, plan = self._context, self._plan
         known = await pulumi.Output.all(
             self._bundles(), self._passwords, context.owner, context.root.logins, *self._credentials
@@ -205,8 +208,8 @@ class Deliveries:
         places = {
             ClientOnServer(name, e.address) for name, d in deliveries.items() for e in d.servers
         }
-        # If one client of a server was missed, deliver to all clients of that server, because a
-        # visit must name them all.
+        # If one client of a server was missed, deliver to all clients of that server. A request
+        # that omits a client would make the server take it for the previous name of another client.
         missing = {each.address for each in places - served}
         late = {
             name: replace(each, servers=tuple(s for s in each.servers if s.address in missing))

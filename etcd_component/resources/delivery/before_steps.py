@@ -1,7 +1,8 @@
-"""The delivery before the steps, to each Patroni that could not log in after a restart.
+"""Before the steps, deliver credentials to each Patroni that could not log in after a restart.
 
-Only files that the state has recorded are delivered, so this delivery waits for no Output and
-advances no credential rotation.
+A delivery writes a client's files on its servers and reloads its programs. Only files that the
+state has recorded are delivered here, so this delivery waits for no Output and advances no
+credential rotation.
 """
 
 from collections.abc import Callable, Collection, Sequence
@@ -28,13 +29,13 @@ def redeliver(
 ) -> LoginsView:
     """Deliver the recorded files to the servers of `trials`, and reload Patroni there.
 
-    Return `seen`, updated with what `look` finds on those servers afterwards and with any errors of
-    the delivery.
+    `trials` are the tests of Patroni's stored logins that call for a correction. Return `seen`,
+    updated with what `look` finds on those servers afterwards and with any errors of the delivery.
     """
     places = {ClientOnServer(each.client, each.address) for each in trials}
     deployer = _deliver(plan, seen, places, visit)
-    # Check all Patroni clients of these servers, and not only those in `trials`, because a visit
-    # must name all clients of its server.
+    # Check all Patroni clients of these servers, and not only the clients in `trials`. A request
+    # that omits a client would make the server take it for the previous name of another client.
     clients = [
         _limit_to_servers({at.address for at in places}, each) for each in patroni_clients(plan)
     ]
@@ -59,8 +60,9 @@ def _deliver(
     ]
     accepted = plan.cluster.settings.accept_demotion
     if seen.is_cure:
-        # An update that may bring back writes goes ahead even if a login fails, and ends Patroni's
-        # tokens. So reload each primary even if the reload of a replica fails.
+        # An update that may let the cluster accept writes again goes ahead even if a login fails,
+        # and it invalidates Patroni's auth tokens. So reload each primary even if the reload of a
+        # replica fails.
         accepted = tuple(each.prefix for each in seen.reading.scopes)
     deployer = Deployer(visit, lambda: seen.reading, accepted, payloads)
     display.progress(f"Correcting the login of Patroni on {_addresses(places)}")

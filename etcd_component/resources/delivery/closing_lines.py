@@ -1,4 +1,8 @@
-"""The messages after a delivery: what it has done, and which servers are not up to date."""
+"""The messages after a delivery: what it has done, and which servers are not up to date.
+
+A delivery writes each client's files on the servers that run it, and reloads its programs. A
+rotation replaces a client's credentials, and stays open until its servers use the new ones.
+"""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator
@@ -111,7 +115,7 @@ def _name_former_credentials(
 def _replaces_password(done: Procedure, rotation: CredentialRotation) -> bool:
     """Return whether this update has to replace the password of the rotation's user.
 
-    It does not if an earlier update has already set the password, or if the edit was reverted.
+    Return False if an earlier update has already set the password, or if the edit was reverted.
     """
     declared = done.goal.passwords.get(rotation.client)
     planned = done.goal.plan.rotations.for_client(rotation.client) or rotation
@@ -245,10 +249,10 @@ def _values(line: object) -> Iterator[object]:
 
 
 def _without_proofs(report: DeliveryReport) -> DeliveryReport:
-    """Return the report with the stricter conditions of a credential rotation met.
+    """Return a copy of the report that assumes success wherever no failure was seen.
 
-    A rotation needs proof that a login works and is loaded. Here a login counts as working unless
-    it has failed, and as loaded unless a reload is due.
+    A credential rotation needs proof that a login works and is loaded. In the copy, a login counts
+    as working unless it has failed, and as loaded unless a reload is due.
     """
     programs = (
         replace(

@@ -1,4 +1,9 @@
-"""Visit the servers of a cluster's clients in rounds, and collect their reports."""
+"""Write the files of a cluster's clients on their servers, and reload the programs there.
+
+A visit is one SSH login on a server. It runs the guest, our program for these servers, which
+returns a report for each client. The servers are visited in parallel, first to write the files and
+then to reload.
+"""
 
 import time
 from collections import defaultdict

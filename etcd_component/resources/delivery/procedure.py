@@ -1,5 +1,9 @@
 """The order in which an update delivers new credentials, and then invalidates the old ones.
 
+During a rotation, the members keep a client's former credentials valid. That is the hold, and its
+users are the held users. etcd has only one password for each user, so a client logs in as a
+temporary (interim) user while its own password changes.
+
 No progress is recorded. Each step leaves every server with a login that works, and the next update
 asks etcd and the servers which credentials they have.
 """
@@ -22,10 +26,10 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.collect.visit import Visit
 
 _OUT_OF_REACH = {Reason.NO_ANSWER, Reason.UNLISTED, Reason.UNKNOWN_SERVERS}
-"""The obstacles that no delivery can remove.
+"""The reasons that block a rotation and that no delivery can remove.
 
-A password change does not begin while such an obstacle exists, unless etcd accepts none of the
-user's known passwords.
+A password change does not begin while such a reason exists, unless etcd accepts none of the user's
+known passwords.
 """
 
 
@@ -39,13 +43,16 @@ class HeldLogins(Protocol):
         """Return the users for which etcd does not accept these passwords."""
 
     def admit_interim(self, passwords: Mapping[str, str]) -> dict[str, str]:
-        """Give each user an interim user with its password, and return their names by user."""
+        """Create an interim user for each user, and return the interim names by user.
+
+        Each interim user gets the password that `passwords` has for its user.
+        """
 
     def set_passwords(self, passwords: Mapping[str, str]) -> None:
         """Set these passwords, which invalidates the previous ones."""
 
     def release(self, ended: Hold, passwords: Mapping[str, str]) -> None:
-        """Apply the changes that were deferred by `ended`, a part of the hold."""
+        """End the part `ended` of the hold, and apply the changes that it has deferred."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +101,7 @@ class Procedure:
         self.deployer = Deployer(site.visit, site.read_scopes, goal.accept_demotion, payloads)
 
     def run(self) -> None:
-        """Deliver, and finish each rotation whose successor is verified."""
+        """Deliver, and finish each rotation whose servers use the new credentials."""
         self.find_passwords()
         changing = [each for each in self._clients.values() if self._is_changing(each)]
         interim = self._admit_interim(self._select_for_interim(changing))

@@ -15,7 +15,7 @@ def read(
 ) -> tuple[pulumi.Resource, pulumi.Output[int]]:
     """Register a Command that reads the clock, and return it with the seconds since 1970.
 
-    The Command runs again only if `plan.reads_clock`. Otherwise do not rely on the time.
+    The Command runs again only if `plan.reads_clock`. Otherwise the returned time is not reliable.
     """
     name = resource_names.clock(plan.cluster.name)
     count, printed_before = rerun_triggers.clock_reading(name, again=plan.reads_clock)
@@ -34,8 +34,8 @@ def read(
         # revisions go backwards.
         return int(time.time() if printed == printed_before else printed)
 
-    # A transform may make the output secret. That would spread to values that the next update must
-    # read from the state.
+    # Remove the secret flag, which a program's transform may have set on the output. The flag would
+    # spread to values that the next update must read from the state.
     return command, ordering.without_dependencies(
         pulumi.Output.unsecret(command.stdout.apply(seconds))
     )

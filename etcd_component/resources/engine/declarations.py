@@ -15,10 +15,11 @@ class Declarations:
     reported_missing: set[str] = field(default_factory=set)
     """The clusters in the state that the program had not declared when it returned.
 
-    A review has already reported them. An `apply` callback may still declare them.
+    The checks before the update have already reported these clusters as missing. An `apply`
+    callback may still declare them.
     """
     has_prerequisites: bool = False
-    """Whether a component depends on other resources, which may set up its SSH logins."""
+    """Whether a component has `depends_on`. Those resources may set up the SSH logins."""
     _models: dict[str, Cluster] = field(default_factory=dict, repr=False)
 
     def add_name(self, name: str) -> None:
@@ -35,5 +36,5 @@ class Declarations:
 
     @property
     def models(self) -> tuple[Cluster, ...]:
-        """The models of the clusters whose review has begun."""
+        """The models of the clusters whose checks before the update have begun."""
         return tuple(self._models.values())

@@ -1,4 +1,9 @@
-"""The local files that steps upload or run. A step names its file by the hash, not by a path."""
+"""The local files that steps upload or run.
+
+With the OpenSSH transport, a step runs the launcher, a shell script around `ssh`. A step may record
+only a stub, a short script that runs the launcher from a file. Steps refer to files by hash and not
+by path, so the files are put into the launcher's directory.
+"""
 
 import hashlib
 import secrets

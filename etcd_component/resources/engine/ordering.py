@@ -41,7 +41,8 @@ def after(
 ) -> pulumi.ResourceOptions:
     """Return `opts` for a resource that waits for `resources`, but is not deleted with them.
 
-    The resource depends only on those that did not succeed, so that the engine skips it then.
+    A dependency is recorded only on the resources that did not succeed. It makes the engine skip
+    the waiting resource.
     """
     return pulumi.ResourceOptions.merge(
         opts, pulumi.ResourceOptions(depends_on=find_unfinished(resources))

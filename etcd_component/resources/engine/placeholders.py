@@ -1,4 +1,8 @@
-"""Keep values derived from a placeholder, and unknown secrets, unknown in a saved plan."""
+"""Make a preview send uncertain inputs as plain unknowns, so that its saved plan stays valid.
+
+A placeholder is a marked string that stands for an Output which the preview does not know yet.
+Values derived from a placeholder are sent as unknown, and unknown secrets lose their secret flag.
+"""
 
 from collections.abc import Mapping
 from typing import Any

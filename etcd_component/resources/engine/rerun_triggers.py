@@ -54,7 +54,10 @@ class Scripts:
     delete: pulumi.Input[str] | None = None
 
     def for_login(self, keeps: pulumi.Output[bool], before: Login) -> "Scripts":
-        """Return the scripts, with sudo added or removed for the login `before` if `keeps`."""
+        """Return the scripts, adapted to the recorded login `before` if `keeps` is true.
+
+        Adapting a script adds or removes sudo, as that login requires.
+        """
 
         def line(script: pulumi.Input[str]) -> pulumi.Output[str]:
             return pulumi.Output.all(keeps, script).apply(
@@ -70,9 +73,10 @@ def _former_inputs() -> FormerInputs:
 
 
 def first_value(name: str, value: pulumi.Input[Any]) -> pulumi.Input[Any]:
-    """Return the input of a permanent Stash: its recorded value if readable, or else `value`.
+    """Return the input of a Stash whose value must never change.
 
-    `ignore_changes` is not enough, because `--replace` takes the input of the current run.
+    That is the recorded value if it is readable, or else `value`. `ignore_changes` is not enough,
+    because `--replace` takes the input of the current run.
     """
     recorded = _former_inputs().stashes.get(name)
     if recorded is None or has_ciphertext(recorded):
@@ -113,7 +117,10 @@ def is_new_output(name: str, stdout: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class RerunTriggers:
-    """The choice of rerun inputs for one machine. Methods take a resource's logical name."""
+    """The inputs that decide whether the steps of one machine run again.
+
+    The methods take a resource's logical name.
+    """
 
     login: Login
     """The login that the current configuration gives."""
@@ -141,7 +148,7 @@ class RerunTriggers:
         return None if self.lost else self.desired_logging(name, again=again)
 
     def desired_logging(self, name: str, *, again: bool = False) -> str | None:
-        """Return the input `logging` as `logging` does, but for a lost machine too.
+        """Return the same value as `logging`, but without its exception for a lost machine.
 
         The step of a lost machine must still run if the machine comes back.
         """
@@ -196,7 +203,8 @@ class RerunTriggers:
     ) -> KeptLauncher | None:
         """Return whether a step keeps its recorded launcher or stub, and that script.
 
-        Return None if this release would have recorded the same script.
+        The launcher is the shell script around `ssh`, and a stub is a short script that runs it
+        from a file. Return None if this release would have recorded the same script.
         """
         before = self._inputs.commands.get(name) or self._inputs.uploads.get(name)
         has_delete = isinstance(before, CommandInputs) and bool(before.delete)

@@ -55,7 +55,10 @@ class EngineRun:
     """The plan that was passed to `pulumi up --plan`."""
 
     has_acted: bool = False
-    """Whether a step, a leader transfer or a delivery may have changed a machine so far."""
+    """Whether this run may have changed a machine so far.
+
+    A step, a leader transfer and the delivery of files to a client's server all count.
+    """
     finished: list[pulumi.Resource] = field(default_factory=list)
     """The last resource of each cluster."""
     failed: list[str] = field(default_factory=list)
@@ -76,7 +79,7 @@ class EngineRun:
         A module keeps its state this way instead of in a global variable, which the concurrent
         runs of the Automation API would share.
         """
-        # `setdefault` is atomic, so the reviews in several threads get the same instance.
+        # `setdefault` is atomic, so callers in several threads get the same instance.
         return cast("_State", self._states.setdefault(kind, kind()))
 
     @contextmanager
@@ -89,8 +92,8 @@ class EngineRun:
     def may_affect_clients(self, plan: ClusterPlan) -> bool:
         """Return whether this update may have affected a cluster's clients.
 
-        Call this after the cluster's delivery. Pulumi does not report deletions to a program, so
-        each deletion that is due counts.
+        Call this after the clients' files were delivered to their servers. Pulumi does not report
+        deletions to a program, so each deletion that is due counts as done.
         """
         deletable = {e.name for e in self.previous.deletions if e.cluster == plan.cluster.name}
         deleted = deletable - self.state(RegisteredSteps).names

@@ -1,6 +1,7 @@
 """Checks that the installed Pulumi SDK still has the private interfaces that we rely on.
 
-They cover the changes that would otherwise cause no error, or one in the middle of an update.
+The checks detect changes of the SDK that would otherwise go unnoticed, or would fail only in the
+middle of an update.
 """
 
 from collections.abc import Iterator
@@ -24,11 +25,12 @@ def require_interfaces() -> None:
 def require_intercepted(component: pulumi.ComponentResource) -> None:
     """End the program with a RunError if the component's registration bypasses the interceptor.
 
-    Call this before the component has children. They wait for its URN, which now resolves only
-    after the check, so no step runs. The engine deletes nothing after a program has failed.
+    The interceptor is our set of patches of the SDK's gRPC client. Call this before the component
+    has children. They wait for its URN, which is made to resolve only after the check, so no step
+    runs. The engine deletes nothing after a program has failed.
 
-    Other registrations prove nothing: the stack and the program's own resources may be sent before
-    the interceptor is installed.
+    Only the component's registration is checked, because the stack and the program's own resources
+    may be sent before the interceptor is installed.
     """
     if sdk.is_mocked():
         return

@@ -1,8 +1,9 @@
-"""The resources by which a step reaches its machine. No other module registers their types.
+"""Register the resources by which a step reaches its machine. No other module registers steps.
 
-The built-in transport has the plugin's remote resources. With OpenSSH, a step is a local Command
-whose interpreter is the launcher, or a stub: a short script that runs the launcher from a file.
-`state/steps.py` reads what these resources leave in the state.
+The built-in transport uses the remote resources of Pulumi's `command` plugin. With OpenSSH, a step
+is a local Command whose interpreter is the launcher, our shell script around `ssh`, or a stub: a
+short script that runs the launcher from a file. `state/steps.py` reads what these resources leave
+in the state.
 """
 
 from collections.abc import Callable, Sequence
@@ -150,14 +151,17 @@ def _register_local_command(
 
 
 def _script(name: str, route: Route, *, has_delete: bool) -> pulumi.Input[str]:
-    """Return the launcher or stub that a step records, and offer the file that a stub needs."""
+    """Return the launcher or stub that a step records.
+
+    For a stub, also arrange that the launcher's file is installed before the step runs.
+    """
     current = launcher_stub.for_step(has_delete=has_delete)
     if route.launcher is None:
         local_files.offer_launcher(name, current)
         return current
     keeps, recorded = route.launcher
-    # Offer the file for the recorded stub too, because `--replace` runs even a step that keeps all
-    # its inputs.
+    # Install the launcher's file for the recorded stub too, because `--replace` runs even a step
+    # that keeps all its inputs.
     local_files.offer_launcher(name, current, recorded)
     return keeps.apply(lambda is_kept: recorded if is_kept else current)
 
@@ -191,7 +195,7 @@ def _with_placeholders(login: Login) -> Login:
 
 
 def _from_login(route: Route, part: Callable[[Login], Any]) -> Any:
-    """Return a part of the recorded login if the step keeps that, or else of the current login."""
+    """Return `part` of the login that the step uses: the recorded one, or the current one."""
     current = part(route.login)
     if route.kept is None:
         return current

@@ -1,1 +1,4 @@
-"""Guards that protect members and their data while the engine runs, even without a review."""
+"""Guards that protect members and their data while the engine runs.
+
+They work even in a program that skips the review, which is the set of checks before an update.
+"""

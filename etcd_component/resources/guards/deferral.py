@@ -1,4 +1,7 @@
-"""The guard that ends an update after its repairs, before any step ends the token of a Patroni."""
+"""The guard that fails an update after it has repaired members, and so defers its other steps.
+
+Those steps would invalidate the auth token of a Patroni that cannot log in to etcd again.
+"""
 
 import asyncio
 from collections.abc import Sequence

@@ -1,5 +1,7 @@
 """The guard that places a hold on a member before a step could invalidate a client's credentials.
 
+A hold tells the member to keep a client's former login and certificates valid during a rotation.
+
 The guard is not a Command and changes no input, so saved plans stay valid. It connects only to a
 machine on which such a step is about to run, so a machine that is down fails no update that would
 otherwise succeed.
@@ -49,8 +51,8 @@ def place_before(
     async def placed() -> Sequence[pulumi.Resource]:
         if failed := await ordering.find_unfinished([after]).future():
             return failed
-        # Wait for the CA bundle. It is an output of `Pki`, whose outputs also record the credential
-        # rotations in the state.
+        # Wait for the CA bundle. Until it is known, `Pki` cannot register its outputs, which also
+        # record the credential rotations in the state.
         await steps.context.pki.bundle.future()
         line = await steps.command("hold").future()
         if line and (even_if_idle or await will_run.future()):

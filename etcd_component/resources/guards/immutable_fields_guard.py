@@ -1,4 +1,7 @@
-"""The guard that refuses a change to a member's immutable fields, even without a review."""
+"""The guard that refuses a change to a member's immutable fields.
+
+It works even in a program that skips the checks before an update.
+"""
 
 from collections.abc import Sequence
 
@@ -10,7 +13,10 @@ from etcd_component.resources.messages import display
 
 
 def require_match(member: MemberPlan, stashed: Sequence[str] | None, cluster: Cluster) -> None:
-    """Raise RunError if a member differs from the origin that the engine returns for its Stash."""
+    """Raise RunError if a member's immutable fields differ from their recorded values.
+
+    `stashed` holds the recorded values, as the engine returns them for the member's Stash.
+    """
     model, has_moved = member.instance, member.move is not None
     error = immutable_fields.refusal(cluster, model, stashed, has_moved=has_moved)
     if error and not model.lost:

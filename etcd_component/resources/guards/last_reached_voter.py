@@ -1,7 +1,8 @@
-"""The guard that removes a voter only if each primary can reach a voter that stays.
+"""The guard that removes a voter only if each PostgreSQL primary can reach a voter that stays.
 
-The review comes before the joins, and a delivery runs beside the deletions, so neither can guard a
-replacement. This check is the last thing before the deletions, and a refusal fails the program.
+When an update replaces voters, no other check can ensure that. The checks before the update (the
+review) run before the new voters join, and the clients' files are delivered in parallel with the
+deletions. So this check is the last thing before the deletions, and a refusal fails the program.
 The engine then deletes nothing, also with `--continue-on-error`, and the next update checks again.
 """
 

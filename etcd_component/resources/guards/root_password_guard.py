@@ -1,4 +1,8 @@
-"""The guard that checks root's passwords as their Stashes return them, even without a review."""
+"""The guard that checks root's current and previous password, as their Stashes return them.
+
+It works even in a program that skips the checks before an update. A generation is the number that
+the user increments to replace the password, and each generation has its own Stash.
+"""
 
 from collections.abc import Mapping
 

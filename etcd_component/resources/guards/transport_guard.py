@@ -1,4 +1,7 @@
-"""The guard against a change of transport in a program without a review."""
+"""The guard against a change of transport, which is the SSH client that runs the steps.
+
+It is needed in a program that skips the checks before an update.
+"""
 
 from dataclasses import replace
 

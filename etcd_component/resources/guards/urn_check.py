@@ -1,4 +1,4 @@
-"""The guard against a changed URN, for which Pulumi would delete and recreate a component."""
+"""The guard against a changed URN, which would make Pulumi delete and recreate a component."""
 
 from collections.abc import Sequence
 

@@ -24,7 +24,7 @@ def info(text: str) -> None:
 
 
 def warn(text: str) -> None:
-    """Show a warning with the default rank, so the closing lines repeat it."""
+    """Show a warning with the default rank, which is repeated at the end of the update."""
     show(Message(text))
 
 

@@ -1,7 +1,8 @@
-"""An error hook that explains the plugin's errors for a machine that has become unreachable.
+"""An error hook that explains the `command` plugin's errors for an unreachable machine.
 
 The engine ends a program after a failed step, so only an error hook can add to that error. A
-destroy runs no program, and the engine then ignores the hook that the state names.
+destroy gets no explanation: it runs no program, and the engine then ignores the hook that the state
+names.
 """
 
 from collections.abc import Callable

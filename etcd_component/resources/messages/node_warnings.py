@@ -1,7 +1,7 @@
 """Show the warnings of nodes among Pulumi's closing diagnostics.
 
-The plugin shows a step's output only in the step's row, while it runs. The error of a failed step
-quotes all of its output, so only the steps that succeed are handled here.
+Pulumi's `command` plugin shows a step's output only in the step's row, while the step runs. The
+error of a failed step quotes all of its output, so only the steps that succeed are handled here.
 """
 
 from collections import deque
@@ -115,7 +115,7 @@ def _follow_journals(current: EngineRun) -> Iterator[None]:
     def follow(keys: Path, login: Login) -> Follower | None:
         # Pulumi's log functions find the engine in context variables, which a new thread lacks.
         in_context: Callable[..., None] = context.copy().run
-        # Keep two lines, because a warning's annotation is the line before it.
+        # Keep the last two lines, because a warning may be preceded by a line with its annotation.
         recent: deque[str] = deque(maxlen=2)
 
         def take(line: str) -> None:

@@ -47,11 +47,11 @@ def report(
     finished: pulumi.Output[Any],
     *credentials: pulumi.Output[str],
 ) -> None:
-    """Schedule a comparison of Patroni's scopes with those that the review has read.
+    """Schedule a comparison of Patroni's scopes before and after the update.
 
     Nothing is compared if no scope had a member. `credentials` are the CAs, a client's certificate
     and key, and root's password, as they are after `steps`. The comparison waits for `finished`,
-    which covers the delivery and the leader transfer.
+    which covers the delivery of the clients' files and the leader transfer.
     """
     if patroni is None:
         return

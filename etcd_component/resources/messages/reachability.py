@@ -58,7 +58,8 @@ def report(
     async def check(name: str, known: Sequence[str | None]) -> None:
         # The output of a join Command is known once the member has joined.
         warning = (await unreachable()).get(name) if known[0] else None
-        # The check for drift knows the cause, so its warning is the better one.
+        # Skip the warning if the drift check has shown one for this member, because that check
+        # knows the cause.
         if warning and not await shown.is_in_drift_report(warning):
             shown.add(warning)
             display.show(warning.map_texts(lambda text: render(text, cluster.terms)))
@@ -74,7 +75,8 @@ def report(
 async def _find_silent(cluster: Cluster) -> dict[str, Message]:
     """Return the warnings of `find_unreachable`.
 
-    A local failure gets its own, and fails no update.
+    If the check fails on this machine, warn about that and return no warnings, so that the update
+    does not fail.
     """
     try:
         # Use a thread, so that the event loop can go on registering resources.

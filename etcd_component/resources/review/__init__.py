@@ -1,1 +1,1 @@
-"""A review plans and checks an update before its resources are registered."""
+"""The review: the phase that plans and checks an update before its resources are registered."""

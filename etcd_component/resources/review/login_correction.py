@@ -1,6 +1,7 @@
-"""The correction of Patroni's stored logins: the only phase of a review that changes servers.
+"""Correct the etcd logins that Patroni has stored on the database servers.
 
-Patroni works with an outdated password for as long as its token lasts. If the update ends that
+This is the only phase of the review (the checks before an update) that changes servers. Patroni
+works with an outdated password for as long as its auth token lasts. If the update invalidates that
 token, as a restart of etcd does, Patroni cannot log in again and demotes its primary.
 """
 
@@ -35,7 +36,7 @@ def correct_logins(stack: StackPlan) -> StackPlan:
 def _defer_unsafe_steps(stack: StackPlan) -> StackPlan:
     """Defer the steps that are unsafe because a login still fails."""
     clusters = tuple(replace(plan, deferral=find_deferral(stack, plan)) for plan in stack.clusters)
-    # Such an update removes members itself and ends before the stage DELETIONS, so the data of the
-    # remaining members must be inspected now.
+    # An update that defers steps removes the leaving members itself, and ends before the checks of
+    # the stage DELETIONS. So the data of the remaining members must be inspected now.
     shrinking = tuple(plan for plan in clusters if plan.deferral and plan.deferral.leaving)
     return replace(last_sound_data.observe(replace(stack, clusters=shrinking)), clusters=clusters)

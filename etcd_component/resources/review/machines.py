@@ -61,8 +61,8 @@ def query_changed(plan: StackPlan, run: EngineRun) -> StackPlan:
 def apply_answers(plan: StackPlan, run: EngineRun) -> StackPlan:
     """Return a new plan that includes what the machines' answers have revealed.
 
-    That is the host keys trusted on first use, and the previous address of a monitor that has
-    moved.
+    The plan gains the host keys trusted on first use, and the previous address of a monitor that
+    has moved.
     """
     configuration, answers = plan.configuration, plan.observed.machines.items()
     if nodes := {each.name: replace(each.node, login=answer.login) for each, answer in answers}:

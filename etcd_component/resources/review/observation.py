@@ -1,4 +1,7 @@
-"""Observations of the machines. Each function observes one subject, and adds it to the plan."""
+"""Observe the machines for the review, which is the set of checks before an update.
+
+Most functions observe one subject, and return the plan with the result added.
+"""
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
@@ -46,7 +49,7 @@ def try_leaving_logins(plan: StackPlan) -> StackPlan:
 
 
 def try_connections(plan: StackPlan) -> StackPlan:
-    """Try the SSH ports, and then the uploads."""
+    """Test the SSH ports and then the uploads, and return the plan with the results."""
     hanging = () if _is_booting(plan) else silent_ports(plan.configuration)
     trials = uploads.observe(plan) if _may_connect(plan) and not hanging else {}
     return replace(plan, observed=replace(plan.observed, silent_ports=hanging, uploads=trials))
@@ -111,13 +114,17 @@ def find_other_etcd(stack: StackPlan) -> StackPlan:
 
 
 def try_patroni_logins(stack: StackPlan) -> StackPlan:
-    """Try the logins that the Patronis in `hosts` have stored, if the update ends their tokens."""
+    """Test Patroni's stored logins if the update invalidates its auth tokens.
+
+    Only the servers in a client's `hosts` are tested. Return the plan with the results.
+    """
     if not _may_connect(stack):
         return stack
     pending = stored_logins.find_pending_restarts(stack)
     stack = replace(stack, observed=replace(stack.observed, restart_pending=pending))
     if pending:
-        # Only now is it known that a voter stops, so the learners may not have been queried yet.
+        # A pending restart stops a voter, which was unknown when Patroni was first observed. So
+        # observe it again, because the learners may not have been queried yet.
         stack = replace(stack, observed=replace(stack.observed, patroni=patroni.observe(stack)))
     return replace(stack, observed=replace(stack.observed, logins=stored_logins.observe(stack)))
 
@@ -149,7 +156,7 @@ def _may_connect(plan: StackPlan) -> bool:
 def _is_booting(plan: StackPlan) -> bool:
     """Return whether a preview has found a machine that is not ready.
 
-    This is never so in an update, which has waited for its machines.
+    An update always gets False, because it has waited for its machines.
     """
     answers = plan.observed.machines.items()
     return plan.run.is_preview and any(

@@ -1,4 +1,7 @@
-"""A review plans an update, asks the machines, runs the checks and shows what changes."""
+"""The review: the checks that run before an update's resources are registered.
+
+A review plans the update, queries the machines, runs the checks and shows what changes.
+"""
 
 import asyncio
 from collections.abc import Callable, Iterator, Sequence, Set
@@ -42,9 +45,9 @@ class _Registered(Protocol):
 
 
 class UpdateReview:
-    """A review compares a configuration with the last update and with the machines.
+    """The comparison of a configuration with the last update and with the machines.
 
-    Call `perform` before its clusters are registered, and `finish` after.
+    Call `perform` before the configuration's clusters are registered, and `finish` after.
     """
 
     results: dict[str, ReviewResult]
@@ -176,7 +179,7 @@ class UpdateReview:
     def _can_skip_client_servers(self) -> bool:
         """Return whether a confirmed update without changes follows this preview.
 
-        That update visits the clients' servers anyway, so the preview need not.
+        That update logs in to the servers that run etcd's clients anyway, so the preview need not.
         """
         line, request = self._run.invoked.line, message_protocol.request()
         is_confirmed = line.is_confirmed_update or bool(
@@ -295,10 +298,11 @@ class UpdateReview:
 
 
 class Review(UpdateReview):
-    """A review that runs as soon as it is created, as released programs expect.
+    """A review that runs as soon as it is created, as programs of earlier releases expect.
 
-    An `EtcdCluster` reviews itself. One review of several clusters refuses before any of them is
-    changed: create it before they are registered, and call `finish` after.
+    An `EtcdCluster` runs its own review. A shared review of several clusters can refuse the update
+    before any cluster is changed. Create it before the clusters are registered, and call `finish`
+    after.
     """
 
     def __init__(

@@ -1,4 +1,7 @@
-"""Build a review's plan from the state and from the running program."""
+"""Build the plan of an update from the state and from the running program.
+
+The plan is the input of the review, which is the set of checks before an update.
+"""
 
 import time
 from dataclasses import replace
@@ -47,7 +50,7 @@ def final_plan(result: ReviewResult, model: Cluster, previous: StackRecord) -> C
 
 
 def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
-    """Describe the run as it is at this moment.
+    """Return the facts about the run that the checks need, as they are at this moment.
 
     The result changes over time, because the program continues while a review waits for machines.
     """
@@ -81,8 +84,8 @@ def _with_running_version(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     """Replace a cluster's default version with the version that the state records.
 
     A cluster has the default if it was loaded outside the program and sets no version. Raises
-    RunError if the recorded minor version differs, because the options were not validated against
-    it.
+    RunError if the recorded minor version differs, because the cluster's options were validated
+    only against the default version.
     """
     settings = cluster.settings
     kept = previous.release

@@ -1,4 +1,7 @@
-"""The output of a review: its refusals, its warnings, the summary and the drift."""
+"""Show the results of the review, which is the set of checks before an update.
+
+The results are refusals, warnings, the summary of the changes, and the drift.
+"""
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
@@ -116,7 +119,7 @@ class Reporter:
         raise InvalidInventory(each.as_error() for each in plan.refusals)
 
     def show_summary(self, plan: StackPlan, drift: DriftObserver | None) -> None:
-        """Show which members leave, and in a preview all that changes."""
+        """Show which members leave. In a preview, show all other changes too."""
         clusters, occupants = plan.configuration.clusters, plan.observed.occupants
         reviewed = review_scope.records_under_review(plan)
         leaving = [*removals.describe_leaving(reviewed, plan.clusters, occupants=occupants)]
@@ -193,7 +196,11 @@ class Reporter:
             self.info(announce_connection_resets(plan, seen, Evidence(stack, plan).proven_scopes()))
 
     def show_outdated_servers(self, stack: StackPlan, further: Seen) -> None:
-        """Show in a preview which servers of clients are not up to date."""
+        """Show in a preview which of the servers that run etcd's clients are not up to date.
+
+        `further` has more reports of those servers by cluster name, and overrides the reports in
+        `stack`.
+        """
         seen = {**stack.observed.servers, **further}
         for plan in stack.clusters:
             reports = seen.get(plan.cluster.name, {})

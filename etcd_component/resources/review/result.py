@@ -1,4 +1,7 @@
-"""The result of a review, from which `EtcdCluster` registers its children."""
+"""The result of the review, which is the set of checks before an update.
+
+`EtcdCluster` registers its children from this result.
+"""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future
@@ -13,7 +16,7 @@ from etcd_component.shared.patroni.scope import ScopesReading
 
 @dataclass(frozen=True, slots=True, repr=False)
 class GuardedRemoval:
-    """Voters that leave only after a check of the servers that run Patroni."""
+    """A removal of voters that may happen only after a check of the servers that run Patroni."""
 
     departure: Departure
     check: Callable[[Mapping[str, Delivery], Callable[[], ScopesReading]], RemovalCheck]

@@ -3,6 +3,8 @@
 The first voter's node runs all of these steps, one after another, and each `steps` argument belongs
 to that node. The order matters: etcd refuses a request that overlaps a change of authentication,
 and a user needs its roles.
+
+A user or role is held if a hold keeps it valid while a client's servers change to new credentials.
 """
 
 import functools
@@ -81,14 +83,14 @@ class DeclaredAccess:
         passwords: dict[str, pulumi.Output[str]],
         opts: pulumi.ResourceOptions,
     ) -> None:
-        """Register the roles before the users that need them, so that they are removed after.
+        """Register the roles and then the users, so that a user is removed before its roles.
 
-        `first` is the membership of the first voter. Roles and users are removed through that
-        member, and so before it leaves.
+        `first` is the step that joins the first voter. Roles and users are removed through that
+        member, so their removal must come before the member leaves.
 
-        `enabled` turns authentication on. If it is deleted too, no role or user is removed. Only
-        `pulumi destroy` deletes it, for the whole cluster or as a dependent of one member, and
-        neither is a reason to remove a user.
+        `enabled` is the step that turns authentication on. If it is deleted too, no role or user is
+        removed. Only `pulumi destroy` deletes it, for the whole cluster or as a dependent of one
+        member, and neither is a reason to remove a user.
         """
         cluster = steps.cluster
         self._steps, self.enabled = steps, enabled
@@ -163,8 +165,8 @@ class DeclaredAccess:
         create: pulumi.Output[str] | None = None,
         delete: pulumi.Output[str] | None = None,
     ) -> pulumi.Resource:
-        # Replacing the Command of a role or user runs its delete script. So replace the Command
-        # that creates all roles and users with it, which creates the removed one again.
+        # Replacing the Command of a role or user runs its delete script, which removes that role or
+        # user. So also replace the Command that creates all roles and users, to create it again.
         after = pulumi.ResourceOptions(
             depends_on=sdk.by_urn(self.done[-1:]),
             replace_with=None if create is None else list(self.done),

@@ -1,4 +1,7 @@
-"""The resources that record an adoption and finish it."""
+"""The resources that record and finish an adoption, which takes over a running cluster.
+
+A guard is the step that makes a node refuse its uninstall.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
@@ -15,10 +18,11 @@ from etcd_component.resources.steps.instance import Instance
 
 
 def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Resource]:
-    """Record what the inspection found. This must happen before any node is claimed.
+    """Record what the inspection of the running cluster has found.
 
-    Raises RunError if no review has completed the model, because such a model would turn
-    authentication on.
+    This must happen before any node is claimed for this stack. Raises RunError if the checks before
+    the update have not completed the model with that inspection, because an incomplete model would
+    turn authentication on.
     """
     adoption, cluster = context.plan.adoption, context.cluster
     if adoption is None:
@@ -51,11 +55,14 @@ def record_authentication(
 def guard_order(
     context: ClusterContext, guards: Sequence[pulumi.Resource]
 ) -> pulumi.ResourceOptions:
-    """Return the options of an instance's guard. `guards` are those of the earlier instances."""
+    """Return the options of an instance's guard.
+
+    `guards` are the guards of the earlier instances.
+    """
     adoption = context.plan.adoption
     if adoption and adoption.is_pending:
-        # Deleting a guard hands its member back, which restarts the member. Chain the guards, so
-        # that they are deleted one at a time.
+        # Deleting a guard returns its member to the tool that managed it before, which restarts the
+        # member. Chain the guards, so that they are deleted one at a time.
         return pulumi.ResourceOptions(depends_on=list(guards))
     if not (adoption and adoption.orders_guards):
         return pulumi.ResourceOptions()

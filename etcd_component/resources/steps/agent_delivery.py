@@ -1,4 +1,8 @@
-"""The steps that upload the agent to a machine, and run it once to claim that machine."""
+"""The steps that upload the agent to a machine, and run it once to claim that machine.
+
+The agent is our program on the machine. A claim is a file that names the machine's stack, so that
+no other stack can change the machine.
+"""
 
 import re
 from collections.abc import Callable, Sequence
@@ -60,7 +64,8 @@ def claim(
     """
     program = Path(machine.program).name
     # The path includes the user and the address, because another user has another home and another
-    # address is another machine. The launcher runs every step in root's home.
+    # address is another machine. With OpenSSH, every step runs in root's home, so the user does not
+    # matter.
     user = DEFAULT_USER if machine.login.uses_openssh else machine.login.user
     user = re.sub(r"[^A-Za-z0-9_.-]", "_", user)
     prefix, suffix = f"{DIRECTORY}/{program}-{name}-", f"-{machine.address}{generation}"
@@ -120,7 +125,8 @@ def claim(
 def _with_terms(lines: Scripts, terms: Terms, is_unchanged: pulumi.Output[bool]) -> Scripts:
     """Add --terms to the command lines of a claim, unless that alone would run it again.
 
-    A change from an inventory to arguments therefore shows no diff. The node gets the new terms the
+    The option says whether the node's messages name inventory parameters or a program's arguments.
+    A change from an inventory to arguments thus shows no diff, and the node gets the new option the
     next time that the claim runs.
     """
 

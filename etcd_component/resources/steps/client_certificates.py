@@ -16,8 +16,9 @@ class ClientCertificates(pulumi.ComponentResource):
     """The component that holds the certificates of a declared client.
 
     etcd revokes by serial number, and a renewed certificate gets a new number while the previous
-    certificate is still valid. So the serial numbers of all generations are kept while the client
-    is declared. When the client is removed, `plan.pki.revocations` takes them over.
+    certificate is still valid. So the serial numbers of all generations (values of
+    `cert_generation`) are kept while the client is declared. When the client is removed,
+    `plan.pki.revocations` takes them over.
     """
 
     revoked: pulumi.Output[list[Revoked]]

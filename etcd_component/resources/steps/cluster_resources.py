@@ -108,8 +108,9 @@ class ClusterResources:
             user: self.deliveries.accepted_password(user, password)
             for user, password in granted.declared.passwords.items()
         }
-        # `status` compares the cluster with this document. It resolves only once it is applied, so
-        # that a change which the update has not reached yet is not reported as drift.
+        # `status` compares the cluster with this document. The Output resolves only after the roles
+        # and users exist, so that a change which the update has not reached yet is not reported as
+        # drift.
         self.desired = granted.users_exist.apply(lambda _: cluster_document(self.model))
 
     def add_safeguard(self, finished: pulumi.Resource) -> None:
@@ -117,7 +118,8 @@ class ClusterResources:
 
         The resource depends on all others, so `pulumi destroy` reaches it first.
         """
-        # A refused destroy still deletes whatever no protected resource depends on.
+        # List the clients too, because a refused destroy still deletes whatever no protected
+        # resource depends on.
         guarded = [finished, *self._context.clients.values()]
         # Depend on the instances only while the safeguard is on. Otherwise the update that turns it
         # off would wait for the step `guard` of a dead machine, and never unprotect this resource.

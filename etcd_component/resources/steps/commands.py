@@ -1,8 +1,9 @@
 """Commands that run on nodes over SSH, and values that are kept in the state.
 
-A Command's script is short and has no secret, because a failing Command prints it; secrets go in on
-standard input. Every script is idempotent, because a Command runs its update when any input
-changes, the connection included; see `rerun_triggers`.
+A Command's script is short and calls the agent, our program on the node. The script has no secret,
+because a failing Command prints it; secrets go in on standard input. Every script is idempotent,
+because a Command runs its update when any input changes, the connection included; see
+`rerun_triggers`.
 """
 
 from collections.abc import Callable, Container, Sequence
@@ -73,7 +74,11 @@ class Machine:
     def _wait_for_connection(
         self, opts: pulumi.ResourceOptions, will_run: Callable[[], pulumi.Output[bool]]
     ) -> pulumi.ResourceOptions:
-        """Make `opts` wait for the format record, and for the shared login if the step will run."""
+        """Return `opts` that also wait for the prerequisites of the OpenSSH transport.
+
+        Every step waits until the state's format number is saved. A step that will run also waits
+        for the first login of the shared connection.
+        """
         format_record = self._format_record
         if format_record is None:
             return opts
@@ -109,10 +114,11 @@ class Machine:
     def uploaded_agent_line(
         self, path: pulumi.Output[str], subject: Any, step: str, check: str, options: Sequence[Any]
     ) -> pulumi.Output[str]:
-        """Return the command line that claims or uninstalls with the uploaded agent at `path`.
+        """Return the command line that runs `step` with the agent that was uploaded to `path`.
 
-        The line expects the script `command_line.start_script` on standard input. `subject` and
-        `options` may hold Outputs.
+        `step` is `claim`, which reserves the machine for this stack, or `uninstall`. The line
+        expects the script `command_line.start_script` on standard input. `subject` and `options`
+        may hold Outputs.
         """
         return pulumi.Output.all(path, subject, options).apply(
             lambda known: self.first_contact_line(
@@ -215,8 +221,9 @@ class Machine:
         def check(stdout: str | None) -> None:
             if not has_proof(stdout or ""):
                 if self.login.uses_openssh:
-                    # Close the shared connection, which would keep a forced command even after the
-                    # user has removed it.
+                    # Close the shared connection. If sshd has forced another command on this login,
+                    # the connection would keep forcing it even after the user has corrected the
+                    # configuration.
                     sharing.drop(self.login)
                 where = "@".join(filter(None, (self.login.user, self.login.host)))
                 error = no_proof_message(name, where, (stdout or "") if shown else None)
@@ -274,8 +281,9 @@ def persist_value(
     The `output` is known in the first preview if the value is known. It is secret if any part of
     the value is secret. Without `permanent`, the Stash takes the value of this run instead.
 
-    Later runs pass the recorded value, which has no dependencies. So that the Stash does not change
-    then, pass an Output through `ordering.without_dependencies` first.
+    If `value` is an Output, pass it through `ordering.without_dependencies` first. Later runs
+    register the recorded value, which has no dependencies, and the Stash would otherwise change
+    then.
     """
     # Updating a Stash keeps its output; only a replacement takes the new value.
     changes = (

@@ -22,7 +22,7 @@ class ClusterContext:
 
     plan: ClusterPlan
     patroni: PatroniBaseline | None
-    """Patroni's state before the update, from the review. None in a preview and under mocks."""
+    """Patroni's state before the update. None in a preview and under mocks."""
     pki: Pki
     clients: Mapping[str, ClientCertificates]
     """The component of each declared client, by name."""
@@ -38,7 +38,7 @@ class ClusterContext:
     is_retained: bool
     """Whether the cluster has the option `retain_on_delete`."""
     format_record: FormatRecord | None = None
-    """The record that all steps depend on if the cluster uses OpenSSH."""
+    """With OpenSSH, the resource that records the state's format. All steps depend on it."""
 
     @property
     def cluster(self) -> Cluster:

@@ -26,7 +26,7 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
 
 
 def guard_options(context: ClusterContext) -> list[tuple[str, str]]:
-    """Return the options of `guard` that name the machines which missed a restore.
+    """Return the options of the step `guard` that name the machines which missed a restore.
 
     The fence, a service that stops a member which has missed a restore, connects to those machines
     from each node.

@@ -1,5 +1,8 @@
 """The requests to the members during a credential rotation, after the update's steps.
 
+During a rotation, a hold keeps a client's former logins and certificates valid. While its password
+changes, the client logs in as a temporary (interim) user.
+
 Each method blocks, is idempotent, and may raise InspectionError.
 """
 
@@ -19,7 +22,10 @@ from etcd_component.ssh.errors import InspectionError
 
 
 class PartlyReleasedError(InspectionError):
-    """The previous logins are invalid, but a member may still accept the previous certificates."""
+    """A hold has ended only in part.
+
+    The previous logins are invalid, but a member may still accept the previous certificates.
+    """
 
 
 class HeldAccess:
@@ -53,7 +59,7 @@ class HeldAccess:
             self._call_any_voter("retire", passwords)
 
     def release(self, ended: Hold, passwords: Mapping[str, str]) -> None:
-        """Apply the changes that were deferred by `ended`, a part of the hold.
+        """End the part `ended` of the hold, and apply the changes that it has deferred.
 
         Users and roles that are declared again stay. If one member fails, the others still revoke
         the certificates.

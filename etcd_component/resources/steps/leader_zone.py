@@ -1,7 +1,8 @@
-"""Tell each node the voters of the leader's zone, and end an update with the leader there.
+"""Keep etcd's leader in the zone that `etcd_leader_zone` names.
 
-That final leader transfer is not a Command. A Command would not run again after an election, which
-changes none of its inputs, and it would fail the update if its machine were down.
+Each node is told which voters are in that zone, and an update ends with a leader transfer to one of
+them. That transfer is not a Command. A Command would not run again after an election, which changes
+none of its inputs, and it would fail the update if its machine were down.
 """
 
 import asyncio

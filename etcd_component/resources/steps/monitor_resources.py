@@ -81,7 +81,7 @@ class MonitorResources:
         )
 
     def _create_credentials(self, name: str) -> None:
-        """Create the stack's ID, and a password and a certificate if others can connect."""
+        """Create the stack's ID, and a password and a certificate if other machines can connect."""
         child = pulumi.ResourceOptions(parent=self._parent)
         owner = random_values.stash(f"{name}-owner", random_values.identifier, child)
         self._owner = owner.output.apply(lambda text: ("--owner", text))
@@ -105,7 +105,10 @@ class MonitorResources:
         files: pulumi.Input[str] | None = None,
         *options: Sequence[str],
     ) -> pulumi.Resource:
-        """Run the agent's command `step`, or install the `files` of that kind."""
+        """Register a step that runs the agent's command `step`.
+
+        With `files`, the step instead installs those files, and `step` names their kind.
+        """
         command, kind = (step, []) if files is None else ("files", [("--kind", step)])
         create = self._owner.apply(
             lambda owner: self._machine.agent_line(command, owner, *kind, *options)
@@ -114,7 +117,7 @@ class MonitorResources:
         return self._machine.run(name, create=create, stdin=files, opts=opts)
 
     def _claim_node(self) -> pulumi.Resource:
-        """Upload the agent, which checks the machine and claims it for this stack's monitor."""
+        """Upload the agent, which checks the machine and reserves it for this stack's monitor."""
         model = self._model
         options = [
             ("--listen", model.listen_address),
@@ -160,7 +163,7 @@ class MonitorResources:
         """Start the services, and restart them when the configuration changes.
 
         The services reload certificates by themselves. The Command still runs again when a
-        certificate changes, to check that all targets accept it.
+        certificate changes, to check that all scrape targets accept the new certificate.
         """
         authorities = [cluster.ca_cert for cluster in self._clusters]
         certificates = [cluster.monitoring_client.certificate for cluster in self._clusters]

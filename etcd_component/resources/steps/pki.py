@@ -112,8 +112,8 @@ class Pki(pulumi.ComponentResource):
         )
         planned = plan.revocations
         # `ended` has the certificates that a client's removal or change of login has revoked. List
-        # them by label only, because their serial numbers would make the command line grow without
-        # limit.
+        # them by label only: `revoked` becomes part of a step's command line, which their serial
+        # numbers would make grow without limit.
         labels = planned.ended_labels.values()
         self.revoked = self._listed.apply(lambda listed: [*map(str, listed), *labels])
         ended = [*chain.from_iterable(planned.ended.values())]

@@ -62,9 +62,9 @@ def register(
     prepared = _prepare(first, restore, passwords, after)
     ready = [prepared, *_back_up(first, others, restore, prepared)]
     stopped = [_run(other, "restore-stop", wanted, ready) for other in others]
-    # Wait for `ready` too, because `restore-prepare` deletes the Patroni keys that were passed to
-    # the seed. In a repeated attempt the other members have already stopped, so after `stopped`
-    # alone the keys would arrive before that deletion.
+    # Wait for `ready` too, because `restore-prepare` deletes any Patroni keys that were passed to
+    # the seed. In a repeated attempt the other members have already stopped, so waiting only for
+    # `stopped` would pass the keys before that deletion.
     passed = restore_readings.pass_to_seed(
         context, first.steps.model, wanted.number, [*ready, *stopped]
     )
@@ -136,10 +136,10 @@ def _prepare(
 
 
 def _logins(plan: ClusterPlan, passwords: Mapping[str, str]) -> list[EtcdLogin]:
-    """Return the declared logins, and those that servers may still use during their rotation.
+    """Return the declared logins, and the former logins that clients may still use.
 
-    The step `restore-switch` corrects the held logins from the members' current data, if any is
-    left.
+    A former login stays valid until the client's credential rotation ends. The step
+    `restore-switch` corrects those logins from the members' current data, if any is left.
     """
     cluster = plan.cluster
     declared = access.logins(cluster.all_roles, cluster.all_users, passwords)

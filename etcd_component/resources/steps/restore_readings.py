@@ -1,7 +1,8 @@
 """Pass Patroni's current keys from the stopped members to the seed of a restore.
 
-The seed may have fallen behind, or be a new machine. The keys may hold passwords, so the program
-passes them over SSH itself: the input and the output of a Command would be stored in the state.
+The seed is the one member that restores the backup. It may lack the current keys, because it may
+have fallen behind or be a new machine. The keys may hold passwords, so the program passes them over
+SSH itself: the input and the output of a Command would be stored in the state.
 """
 
 import asyncio

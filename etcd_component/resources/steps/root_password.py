@@ -1,6 +1,7 @@
 """The resources that keep root's password, generated or configured, for each generation.
 
-To change the password, a run must log in with the previous one.
+The user increments the generation to change the password. The previous generation's password is
+kept too, because the update must log in with it to make the change.
 """
 
 import json

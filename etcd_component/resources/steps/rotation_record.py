@@ -1,8 +1,8 @@
-"""The outputs `handovers` and `held_passwords`, which record the credential rotations.
+"""The outputs `handovers` and `held_passwords`, which record the rotations of clients' credentials.
 
 A component can register its outputs only once. So `Pki` records the rotations that an update begins
-with, and the cluster records those that the update leaves open.
-`state/decoding/credential_rotations.py` reads both.
+with, and the cluster records the rotations that the update leaves open.
+`state/decoding/credential_rotations.py` reads both records.
 """
 
 from dataclasses import asdict

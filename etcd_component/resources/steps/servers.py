@@ -1,4 +1,8 @@
-"""The servers of a cluster's clients: their late resolution, and their record in the state."""
+"""Resolve the servers that run a cluster's clients, and record them in the state.
+
+A client's `hosts` may be Outputs that resolve only after the cluster's steps. A `Delivery`
+describes the servers that get one client's files.
+"""
 
 import asyncio
 import threading
@@ -89,7 +93,7 @@ class Servers:
     def _without_clashes(self, deliveries: dict[str, Delivery]) -> dict[str, Delivery]:
         """Omit, with a warning, each server from an Output whose files clash with other files.
 
-        The review refuses such a clash, but these servers were not known then.
+        The checks before the update refuse such a clash, but these servers were not known then.
         """
         settings = self._cluster.settings
         cluster = replace(self._cluster, settings=settings.with_deliveries(deliveries))

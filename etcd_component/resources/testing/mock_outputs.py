@@ -49,7 +49,10 @@ def install() -> None:
 
 
 def for_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> dict[str, Any]:
-    """Return the outputs of a new resource besides its inputs, or none for other providers."""
+    """Return the outputs that a new resource has besides its inputs.
+
+    The result is empty for a resource type that the component does not use.
+    """
     if kind == resource_types.STASH:
         return {"output": inputs.get("input")}
     if is_preview:

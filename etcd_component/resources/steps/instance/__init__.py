@@ -1,8 +1,8 @@
 """The component of one instance, and its steps.
 
 A step is a Command that runs a subcommand of the agent, our program on the node. `Instance`
-registers the steps of `node` and `files`, which prepare the machine. `phases.members` then adds
-those of `member`, which join and restart etcd.
+registers the steps of the modules `node` and `files`, which prepare the machine. `phases.members`
+then adds the steps of the module `member`, which join and restart etcd.
 """
 
 from collections.abc import Sequence
@@ -30,7 +30,10 @@ class Instance(pulumi.ComponentResource):
     """An etcd member as a component. The member joins at creation, and leaves at deletion."""
 
     claimed: pulumi.Resource
-    """The step that runs the node's preflight and claims it. Nothing changes there earlier."""
+    """The step that runs the node's preflight, and reserves the node for this stack.
+
+    Nothing changes on the node before this step.
+    """
     certified: pulumi.Resource
     """The step that ends when certificate, key and CA bundle are installed."""
     installed: Sequence[pulumi.Resource]
@@ -75,8 +78,9 @@ class Instance(pulumi.ComponentResource):
         self.certified = files.install_certificate(
             steps, self.identity, checked, steps.depending_on(ready).merge(certificate_order)
         )
-        # `binary` and `config` ask the other members for their versions. Those accept a moved
-        # member only once its certificate has the new address.
+        # The steps `binary` and `config` ask the other members for their versions. Those members
+        # accept a moved member only once its certificate has the new address, so wait for the
+        # certificate.
         admitted = [self.certified] if plan.is_moving else []
         binary = files.install_binary(steps, checked, ready, admitted)
         self.installed = [binary, self.certified, files.install_config(steps, checked, admitted)]

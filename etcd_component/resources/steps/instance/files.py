@@ -70,8 +70,9 @@ def install_binary(
             stdin = pulumi.Output.concat(stdin, login_line(LOGIN_NAME, settings.proxy_login))
     if settings.install == "upload" and settings.archive_file is not None:
         source = settings.archive_file_for(model.arch) or ""
-        # The provider uploads again only to a new path, so the path has the address. It is in the
-        # login's home, because in a shared directory another user could put a symlink there.
+        # The provider uploads again only to a new path, so the path includes the address. The file
+        # goes into the login's home, because in a shared directory another user could put a symlink
+        # at that path.
         path = f"etcd-{settings.version}-{model.name}-{model.node.address}{steps.generation}.tar.gz"
         options.append(("--archive", path))
         uploaded = steps.machine.upload(
@@ -108,8 +109,9 @@ def install_certificate(
         pulumi.Output.all(**files).apply(join_sections)
     )
     name, create = steps.name("tls"), steps.command("tls", *keep, more=revoked)
-    # Place the hold even if nothing is revoked. A restore runs this step too, and the node must
-    # then know the held users.
+    # The hold keeps a client's former credentials valid during their rotation. Place it even if
+    # nothing is revoked: a restore runs this step too, and the node must then know which users to
+    # keep.
     revokes = bool(steps.plan.delivery.hold.serials)
     held = hold.place_before(steps, name, create, stdin, after=checked, takes_away=revokes)
     return steps.machine.run(name, create=create, stdin=stdin, opts=opts.merge(held))

@@ -85,13 +85,15 @@ def remove(
     through, name, peer_url = instances[removal.through], removal.name, removal.peer_url
     steps, context = through.steps, through.steps.context
     options = [("--lost", f"{name}={peer_url}"), ("--peers", steps.cluster.peers_of(steps.model))]
-    # Ignore all changes once the removal is done, or it might run again through a node that has not
-    # joined yet. Always ignore `create`, because it lists the peers at the time of the removal.
+    # Ignore all changes once the removal is done, or the step might run again through a node that
+    # has not joined yet. Always ignore `create`, because it lists the peers at the time of the
+    # removal.
     ignored = ["*" if removal.is_done else "create"]
     return steps.machine.run(
         resource_names.of_step(name, reason),
-        # Omit the name of the instance whose node runs the step. `create` never changes, but the
-        # step moves to another node if that instance is removed or lost in turn.
+        # Omit the name of the instance whose node runs the step, because that name could become
+        # wrong: `create` never changes, but the step moves to another node if that instance is
+        # removed or lost in turn.
         create=context.owner.apply(
             lambda owner: steps.machine.agent_line(
                 "remove-member", ("--cluster", steps.cluster.name, "--owner", owner), *options
@@ -142,9 +144,9 @@ def _desired_state(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
     """Return the instance's desired state, with which `status` compares node and member.
 
     The result is an output of the component that does not wait for the steps, so a failed update
-    records it too. If the state has a Command with the command line `rollout`, the update has
-    reached the member. That line is recorded without sudo, because another person may log in next
-    time.
+    records it too. It includes the command line `rollout`: if the state has a Command with that
+    line, the update has reached the member. The line is recorded without sudo, because the next
+    person's login may differ in that.
     """
     model = steps.model
     return {

@@ -1,6 +1,6 @@
 """The steps that move members whose machines have new addresses.
 
-They stay in the state afterwards, and do nothing on a node whose move is finished.
+The steps stay in the state afterwards, and do nothing on a node whose move is finished.
 """
 
 from collections.abc import Mapping, Sequence

@@ -1,4 +1,8 @@
-"""The steps that check a node, claim it for an instance, and guard it against an uninstall."""
+"""The steps that check a node, claim it for an instance, and guard it against an uninstall.
+
+A claim is a file that names the node's stack, so that no other stack can change the node. The steps
+run the agent, our program on the node.
+"""
 
 from collections.abc import Sequence
 from functools import partial
@@ -22,7 +26,8 @@ from etcd_component.resources.steps.instance.steps import Steps
 def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
     """Upload the agent, which checks the node and claims it for this instance."""
     model = steps.model
-    # An address that is corrected before the instance has joined replaces the resource.
+    # If the address is corrected before the instance has joined, the claim's resource is replaced,
+    # so it must be neither protected nor kept unchanged.
     is_corrected = steps.member.node.corrects_address
     subject = _checked_subject(steps)
     own = pulumi.ResourceOptions(
@@ -111,11 +116,11 @@ def removal_check(steps: Steps, claimed: pulumi.Resource) -> pulumi.Resource:
     """Register the check that refuses to uninstall a member which etcd still lists.
 
     The check is the Command's delete script. Pulumi skips that script if the whole cluster is
-    deleted, and decides so in each run. A refused destroy therefore leaves no permission to
-    uninstall on the node.
+    deleted, and decides so anew in each run. No permission to uninstall is stored on the node, so a
+    refused destroy leaves none behind.
 
     Return the resource that the other steps of the node depend on. A destroy therefore deletes this
-    Command only when the guards of all nodes have agreed, directly before the uninstalls.
+    Command only after the `guard` Commands of all nodes, directly before the uninstalls.
     """
     model, machine, name = steps.model, steps.machine, steps.name("removal-check")
     if (model.lost or model.is_absent) and not machine.reruns.has_command(name):
@@ -134,10 +139,10 @@ def removal_check(steps: Steps, claimed: pulumi.Resource) -> pulumi.Resource:
 
 
 def guard(steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions) -> pulumi.Resource:
-    """Make the node refuse its uninstall until this Command is deleted.
+    """Register the Command that makes the node refuse its uninstall until the Command is deleted.
 
-    Only an adoption waits for this step, so that `etcd_safeguard` can be lifted while a machine is
-    dead.
+    Other steps wait for this Command only in an adoption. That way, `etcd_safeguard` can be turned
+    off while a machine is dead.
     """
     machine, settings = steps.machine, steps.cluster.settings
 

@@ -1,4 +1,4 @@
-"""The steps of an instance's optional services."""
+"""The steps of an instance's optional services, such as the timer for backups."""
 
 from collections.abc import Mapping, Sequence
 from types import MappingProxyType
@@ -19,7 +19,10 @@ def register(
     opts: pulumi.ResourceOptions,
     passwords: _Passwords = MappingProxyType({}),
 ) -> list[pulumi.Resource]:
-    """Register the services that are due at this moment. `passwords` is keyed by user name."""
+    """Register the services that are installed at `moment` of an update, and return their steps.
+
+    `passwords` is keyed by user name.
+    """
     registered = []
     for service in services.list_due(steps.cluster, steps.model):
         if service.moment is moment:
@@ -48,8 +51,8 @@ def register_step(
 def freeze(steps: Steps) -> None:
     """Keep the services of a lost machine in the state, because their deletion would connect.
 
-    The services of `Moment.FILES` are registered with the machine's other files, which already
-    freezes them.
+    The services of `Moment.FILES` are skipped. They are registered with the machine's other files,
+    which keeps them in the state too.
     """
     steps.freeze(*(each for each in SERVICES if each.moment is not Moment.FILES))
 

@@ -61,8 +61,12 @@ class Steps:
     def depending_on(
         self, resources: Sequence[pulumi.Resource], **more: Any
     ) -> pulumi.ResourceOptions:
-        """Return the options of a child that depends on `resources`, with those in `more`."""
-        # Resources of a lost or absent machine stay in the state as they are.
+        """Return the options of a child that depends on `resources`.
+
+        `more` holds further arguments of `pulumi.ResourceOptions`.
+        """
+        # Leave the resources unchanged if the machine is lost, or is down and left out of this
+        # update (absent).
         frozen = ["*"] if self.model.lost or self.model.is_absent else None
         return pulumi.ResourceOptions(
             parent=self.parent, depends_on=list(resources), ignore_changes=frozen
@@ -119,7 +123,7 @@ class Steps:
 
     @property
     def move(self) -> Options:
-        """The number of the member's last move as an option, or no option if it never moved.
+        """The number of the member's last change of address as an option, if it has moved.
 
         The number makes a step run even if the member returns to the address that the state still
         records for that step.

@@ -23,11 +23,11 @@ from etcd_component.resources.steps.instance.steps import Steps
 
 
 def guard_again(steps: Steps) -> list[pulumi.Resource]:
-    """Make a node refuse its uninstall again, and return what its resource must wait for.
+    """Register a step that makes a node refuse its uninstall again, if that is needed.
 
-    The regular guard depends on the node's resource, so it would come too late if that resource is
-    replaced. This step stays in the state afterwards, and runs again only after another unfinished
-    destroy.
+    Return the steps that the node's resource must wait for. The regular step `guard` depends on the
+    node's resource, so it would come too late if that resource is replaced. This step stays in the
+    state afterwards, and runs again only after another unfinished destroy.
     """
     if not steps.member.node.needs_guard_first:
         steps.freeze("reguard")

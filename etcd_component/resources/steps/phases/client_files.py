@@ -1,4 +1,4 @@
-"""The phase that delivers credentials and configuration to the clients' servers."""
+"""The phase that delivers credentials and configuration to the servers that run etcd's clients."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial

@@ -59,9 +59,9 @@ def create_credentials(
     # restart. The member's new certificate is not valid for its previous address.
     patroni_wait = wait_before(plan, patroni, DepartureKind.NEW_ENDPOINT)
     reading, now = clock.read(plan, protected.merge(patroni_wait))
-    # Only in some updates does a resource take a value from the clock, or root's password from the
-    # owner. Keep this order in all updates: with `--target`, the engine fails if a resource is
-    # registered before its recorded dependency.
+    # Register the clock, the owner and root's password in this order in all updates, although only
+    # some updates record a dependency between them. With `--target`, the engine fails if a resource
+    # is registered before its recorded dependency.
     owner = random_values.stash(
         resource_names.record(cluster.name, "owner"),
         random_values.identifier,
@@ -86,10 +86,10 @@ def create_credentials(
 def issue_client_certificates(
     context: ClusterContext, after: Sequence[pulumi.Resource]
 ) -> IssuedCertificates:
-    """Issue the clients' certificates once the steps in `after` have installed the members'.
+    """Issue the clients' certificates once `after` has installed the members' certificates.
 
-    A node refuses certificates that would cut members off, and clients must not get such
-    certificates either.
+    A node refuses certificates that would cut members off. Waiting for the nodes ensures that
+    clients get no such certificates either.
     """
     pki, planned = context.pki, context.plan.pki.certificates
     opts = ordering.after(after, context.child_options)
@@ -109,8 +109,8 @@ def record_ca_rotation(
 ) -> list[pulumi.Resource]:
     """Record the step of a CA rotation that this update completes, for `plan.pki.ca_rotation`.
 
-    The steps in `certified` end when all certificates are in place. Those in `rollouts` end when
-    every member runs with the trusted CAs.
+    The steps in `certified` end when all certificates are in place. The steps in `rollouts` end
+    when every member runs with the trusted CAs.
     """
     name, rotation = context.cluster.name, context.plan.pki.rotation
     records: dict[str, Sequence[pulumi.Resource]] = {}

@@ -41,8 +41,10 @@ def change_members(
 
     Lost members are removed before the joins, because etcd adds no member while a voter is down.
 
-    With `plan.deferral`, the update only repairs the cluster. The steps of the serving voters then
-    wait for a barrier, which fails the update once the repairs and `certified` are done.
+    With `plan.deferral`, the update only repairs the cluster, because its other steps would
+    invalidate the auth token of a Patroni that cannot log in again. The steps of the voters that
+    still serve clients then wait for a barrier, which fails the update once the repairs and
+    `certified` are done.
     """
     plan, instances = context.plan, nodes.instances
     serving = plan.deferral.serving if plan.deferral else ()
@@ -69,7 +71,8 @@ def change_members(
 
     reachability.report(plan, joins, list(rollouts.values()))
     update_summary.report(plan, joins, rollouts, [*restored, *lost])
-    # Members must leave before `grant_access`, whose first step marks the destroy as undone.
+    # After an unfinished destroy, members must leave before `grant_access`, because its first step
+    # marks that destroy as undone.
     leaves = _leave_after_destroy(context, [*earlier, *steps])
     return ChangedMembers(joins, list(rollouts.values()), [*steps, *leaves])
 
@@ -150,8 +153,8 @@ def _roll_out(
     for name in filter(instances.__contains__, names_of(plan.restart_order)):
         previous = [] if plan.bootstrap.is_first_attempt else list(rollouts.values())
         order = ordering.after([*restored, *previous])
-        # Both guards protect Patroni's connection to a serving voter. An update with a deferral
-        # restarts no serving voter, so it needs neither guard.
+        # `trust` and `patroni_wait` protect Patroni's connection to a voter that serves clients. An
+        # update that only repairs (`plan.deferral`) restarts no such voter, so it needs neither.
         if not plan.deferral:
             order = order.merge(trust.check_before(name, [*joined, *previous])).merge(patroni_wait)
         rollouts[name] = member.roll_out(instances[name], joined, order)

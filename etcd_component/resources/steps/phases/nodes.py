@@ -39,7 +39,8 @@ def prepare_nodes(context: ClusterContext, sources: Mapping[str, Sources]) -> Pr
     removals: list[pulumi.Resource] = []
     adoption_record = adoption.record(context, child)
     trust = TrustGuard(context, restarts=False)
-    # Another member removes the unjoined ones before their nodes are uninstalled.
+    # Register the instances that never joined last, because another instance must remove their
+    # members before their nodes are uninstalled.
     for model in sorted(cluster.instances, key=lambda model: model.name in unjoined):
         name, after, earlier = model.name, [*adoption_record], list(instances.values())
         if name in unjoined:
@@ -73,8 +74,8 @@ def _record_bootstrap(
     own_options = ordering.after(
         preflights,
         pulumi.ResourceOptions(
-            # All nodes depend on the owner too, so the owner is deleted only with the whole
-            # cluster.
+            # Depend on the owner, the Stash with the stack's ID. All nodes depend on it too, so it
+            # is deleted only with the whole cluster.
             depends_on=[context.owner_record],
             # A correction replaces the record, and Pulumi does not replace a protected resource.
             protect=False if is_corrected else None,
