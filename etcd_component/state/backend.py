@@ -1,6 +1,6 @@
-"""The stack's state and configuration, through the `pulumi` command line.
+"""Access to the stack's state and configuration through the `pulumi` command line.
 
-All functions need `pulumi` on PATH and the project's directory as the current one. They raise
+All functions need `pulumi` on PATH and the project's directory as the working directory. They raise
 ReportedError if a command fails.
 """
 
@@ -105,8 +105,8 @@ def require_at_rest(stack: str, state: Mapping[str, Any]) -> None:
 def import_state(stack: str, state: Mapping[str, Any]) -> None:
     """Replace the stack's state with `state`, whose secrets may be plain text."""
     pending = state["deployment"].get("pending_operations") or ()
-    # An import drops pending operations. For the program's own resources, they are the only trace
-    # of what may have been created.
+    # An import drops pending operations, so refuse if one belongs to the program's own resources.
+    # The pending operation is the only trace of what may have been created.
     if any(is_foreign(operation["resource"]) for operation in pending):
         require_at_rest(stack, state)
     _pulumi(stack, "write the state", ["stack", "import"], stdin=json.dumps(state))

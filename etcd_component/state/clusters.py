@@ -1,7 +1,7 @@
-"""The clusters and the monitor of any program, rebuilt as models from its records.
+"""Rebuild the models of a stack's clusters and monitor from the resources in its state.
 
-The stack's outputs are not the source, because a program need not export any, and a failed update
-drops them.
+This works for any program. The stack's outputs are not the source, because a program need not
+export any, and a failed update drops them.
 """
 
 from collections.abc import Iterator, Mapping

@@ -42,8 +42,9 @@ def rewrite_logins(
 ) -> tuple[int, list[str]]:
     """Replace the logins in a deployment, whose secrets must be plain text.
 
-    Return the number of changed Commands, and the hosts that have no current login. A recorded
-    login is kept if the current login uses another transport.
+    `current` returns the login that replaces a recorded login, or None if it has none. A recorded
+    login is kept if its replacement uses another transport. Return the number of changed Commands,
+    and the hosts that have no replacement.
     """
     commands, unknown = 0, set()
     for resource in filterfalse(resource_types.is_foreign, deployment.get("resources") or []):
@@ -72,7 +73,8 @@ def rewrite_logins(
 def rewrite_launchers(deployment: Mapping[str, Any]) -> int:
     """Give every step the current launcher or stub, and return how many steps changed.
 
-    The secrets of the deployment must be plain text.
+    The launcher is the shell script around `ssh` that runs a step with OpenSSH, and a stub is a
+    short script that runs it from a file. The secrets of the deployment must be plain text.
     """
     resources = deployment.get("resources") or ()
     for resource in resources:
@@ -116,9 +118,10 @@ def forget_former_files(deployment: Mapping[str, Any], cluster: str, client: str
 
 
 def rewrite_servers(deployment: Mapping[str, Any], current: Callable[[Login], Login]) -> set[str]:
-    """Replace the logins on the servers of clients; return the addresses of those that changed.
+    """Replace the recorded logins of the servers that run etcd's clients.
 
-    The secrets of the deployment must be plain text.
+    Return the addresses of the servers whose login changed. The secrets of the deployment must be
+    plain text.
     """
     changed = set()
 

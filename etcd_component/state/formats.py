@@ -1,6 +1,6 @@
 """The format versions of a stack's state.
 
-A state of an unknown format is refused, because it would look like a stack without a cluster.
+A state of an unknown format is refused, because it could be misread as a stack without a cluster.
 """
 
 from collections.abc import Mapping
@@ -18,15 +18,16 @@ CURRENT: Final = "0.3"
 WITH_CREDENTIAL_ROTATIONS: Final = "0.7"
 """The format of `Pki` after a credential rotation.
 
-An earlier release would ignore the hold. It would then invalidate a login that servers still use,
-or never revoke a certificate.
+It makes earlier releases refuse the state. They would ignore the hold, which keeps a client's
+former credentials valid. They would then invalidate a login that servers still use, or never revoke
+a certificate.
 """
 WITH_OPENSSH: Final = "0.9"
-"""The format of the component Transport.
+"""The format of the component Transport, which makes earlier releases refuse the state.
 
 That component is created before the first step that uses OpenSSH, and deleted after the last.
 Releases up to 0.6 would delete these steps. Releases 0.7 and 0.8, which wrote 0.7 here, would run a
-stub without installing its launcher.
+step's short script (the stub) without installing the launcher file that it needs.
 """
 FORMER_FILES: Final = "former_files"
 """The name of the output of `Pki` that has the `FormerFiles` by client.

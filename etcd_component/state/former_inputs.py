@@ -1,6 +1,6 @@
-"""The inputs with which resources were last registered, for `rerun_triggers` alone.
+"""The inputs with which resources were last registered. Only `rerun_triggers` uses them.
 
-They tell whether Pulumi would run a step again. What a step has done is in `state.records`.
+The inputs tell whether Pulumi would run a step again. What a step has done is in `state.records`.
 """
 
 from collections.abc import Mapping, Sequence

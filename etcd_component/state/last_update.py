@@ -26,8 +26,9 @@ from etcd_component.state.values import is_revealed, is_secret, json_object, rev
 class RecordedCommand:
     """A step in the state: a Command, or a copied file.
 
-    `inputs` omits secret inputs. A built-in login is always secret, and standard input often is.
-    Standard output has no secrets, because the agent prints none.
+    `inputs` omits secret inputs. The login of the built-in SSH transport is always secret, and
+    standard input often is. Standard output has no secrets, because the agent, our program on the
+    node, prints none.
     """
 
     name: str
@@ -38,7 +39,10 @@ class RecordedCommand:
     retain_on_delete: bool = False
     """Whether the step's deletion runs nothing on the node."""
     deleted_with: str = ""
-    """The name of a resource. If both are deleted together, this step runs nothing."""
+    """The name of the resource in the option `deleted_with`.
+
+    If that resource is deleted too, the deletion of this step runs nothing.
+    """
     known_machines: tuple[KnownMachine, ...] = field(default=(), repr=False, compare=False)
 
     @cached_property
@@ -106,7 +110,7 @@ class LastUpdate:
     exported: Mapping[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict, repr=False)
     """All resources as an export has them, secrets included, by type and logical name."""
     order: tuple[str, ...] = ()
-    """The URNs as the engine has written them; empty for a program that gets no export."""
+    """The URNs in the order of the state; empty if the program could not export the state."""
     transports: Mapping[str, frozenset[Transport]] = field(default_factory=dict)
     """The transports that the steps use, by cluster. The monitor's key is the empty name."""
 
@@ -172,8 +176,9 @@ class LastUpdate:
         """
         if not self._is_retained(resource_types.INSTANCE, instance):
             return False
-        # A program's transform may have set the option on the instance. Its data directory resource
-        # then inherits the option, but does not have the name for lost data.
+        # A program's transform may have set the option on the instance, which is then not lost. In
+        # that case the instance's data directory resource inherits the option, but its name does
+        # not end in `LOST_DATA`.
         kind = resource_types.DATA_DIRECTORY
         is_transformed = any(
             self._is_retained(kind, name) and not name.endswith(resource_names.LOST_DATA)
@@ -320,7 +325,8 @@ def _command(resource: Mapping[str, Any], known: tuple[KnownMachine, ...]) -> Re
 
 def _without_secrets(properties: Mapping[str, Any]) -> dict[str, Any]:
     """Return the properties without secrets, at any depth."""
-    # These two hold no secrets, but a program's transform may have marked them as secret.
+    # Keep `stdout` and `certPem`. They hold no secrets, but a program's transform may have marked
+    # them as secret.
     shown = {name: reveal(properties[name]) for name in ("stdout", "certPem") if name in properties}
     items = {**properties, **shown}.items()
     return {name: _strip_secrets(value) for name, value in items if not is_secret(value)}

@@ -1,9 +1,9 @@
-"""The state as a running program sees it.
+"""Read the state from within a running program.
 
 The engine returns the outputs of all resources, whatever the backend and however the passphrase was
-entered. It does not return their options, so components record the usual options in their output
-`options`. Where `pulumi stack export` works, it also shows the options set by release 0.2 or by
-`pulumi state`. Only the export has the order of the resources.
+entered. It does not return the resources' options, so our components record the usual options in
+their output `options`. Where `pulumi stack export` works, it also shows the options set by release
+0.2 or by `pulumi state`. Only the export has the order of the resources.
 """
 
 import os
@@ -46,11 +46,12 @@ def read(
     may_export: bool,
     verify: bool = False,
 ) -> Past:
-    """Read the last update of a stack, given by its full name. Raises UnknownFormat.
+    """Return the stack's record and the recorded inputs of its steps. Raises UnknownFormat.
 
-    `ask_engine` returns the type and the outputs of each resource of a stack, by URN. Pass `verify`
-    only if an export is known to use the engine's backend. IncompleteAnswerError is then raised if
-    the engine's answer would make a running cluster look new.
+    `stack` is the full name. `ask_engine` returns the type and the outputs of each resource of a
+    stack, by URN. Pass `verify` only if an export is known to use the engine's backend.
+    IncompleteAnswerError is then raised if the engine's answer would make a running cluster look
+    new.
     """
     with ThreadPoolExecutor(1) as pool:
         exported = pool.submit(lambda: _try_export(stack) if may_export else [])
@@ -100,7 +101,8 @@ def _has_our_outputs(resources: _Resources) -> bool:
 
 def _resource(urn: str, answer: Mapping[str, Any]) -> dict[str, Any]:
     outputs = _as_exported(answer.get("outputs") or {})
-    # The outputs of our resources repeat their inputs.
+    # The engine returns no inputs. Use the outputs instead, which for our resources repeat the
+    # inputs.
     resource = {"urn": urn, "type": answer["type"], "inputs": outputs, "outputs": outputs}
     if answer["type"] == resource_types.INSTANCE:
         resource["parent"] = urn.replace(f"${resource_types.INSTANCE}", "").rpartition("-")[0]

@@ -1,7 +1,8 @@
 """Pure functions that convert a state of release 0.1 to the current format.
 
-Keys, certificates, passwords and serial numbers stay. Each Command keeps what it applied, as a
-result, and loses its scripts. The next update runs all Commands again with the current scripts.
+Keys, certificates, passwords and serial numbers stay. Each Command loses its scripts, and what it
+applied is stored as a `Result` in its output. The next update runs all Commands again with the
+current scripts.
 """
 
 import re
@@ -85,7 +86,8 @@ def convert(deployment: Mapping[str, Any]) -> dict[str, Any]:
     if not any(resource_types.PACKAGE in each["urn"] for each in resources):
         resources, moved = _Conversion(resources, own).result()
     elif not any("delete" in each.get("inputs", ()) for each in former):
-        # Release 0.1 was run on a converted stack, and the machines refused it.
+        # Release 0.1 was run on a converted stack, and the machines refused it. So drop the
+        # resources that it has added.
         resources = [each for each in resources if each["urn"] not in own]
         moved = dict.fromkeys(own, "")
     else:
@@ -194,7 +196,10 @@ class _Conversion:
         resource["urn"] = f"{stack}::{'$'.join([*parents, resource['type']])}::{name}"
 
     def _convert_certificate(self, resource: _Resource) -> None:
-        """Record the request that the current program makes, so that no certificate is replaced."""
+        """Record the signing request that the current release would make.
+
+        With any other request, the next update would replace the certificate.
+        """
         for request in self._dependencies(resource["urn"], _REQUEST):
             inputs, recorded = request["inputs"], reveal(resource["inputs"]["certRequestPem"])
             if request["outputs"]["certRequestPem"] != recorded:

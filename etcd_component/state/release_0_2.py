@@ -1,7 +1,8 @@
-"""The reader for steps of release 0.2, which left no result: only command lines and sentences.
+"""Reconstruct the `Result` of a step of release 0.2 from its command lines and its messages.
 
-A Command keeps its output until it runs again, so any state may have such steps. A deferred Command
-and a run that did not reach the agent have no result either, and are read the same way.
+That release printed no result. A Command keeps its output until it runs again, so any state may
+have such steps. A Command that has not run yet, or whose run did not reach our agent on the node,
+has no result either, and is read the same way.
 """
 
 import shlex

@@ -1,4 +1,4 @@
-"""The file of `pulumi up --plan`: which properties it allows to change. Values are not read."""
+"""Read which properties the plan of `pulumi up --plan` allows to change. Values are not read."""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -37,7 +37,7 @@ class SavedPlan:
 def read(file: Path | None) -> SavedPlan | None:
     """Read a saved plan, or return None if the file is missing or cannot be understood.
 
-    The engine enforces its plan in any case.
+    Returning None is safe, because the engine enforces the plan in any case.
     """
     try:
         if file is None or not file.is_file():

@@ -1,6 +1,9 @@
-"""The form of a step in the state: its resource types, and where its login is.
+"""Read and edit a step in the state: its resource type, and the inputs that hold its login.
 
-`resources/engine/transport.py` registers the resources that are read here.
+A step reaches its machine by one of two transports. The built-in transport uses the remote
+resources of Pulumi's `command` plugin. With OpenSSH, a step is a local Command that runs the
+launcher, our shell script around `ssh`, or a stub, a short script that runs the launcher from a
+file. `resources/engine/transport.py` registers these resources.
 """
 
 import json
@@ -130,7 +133,7 @@ def login_of(inputs: Mapping[str, Any], known: tuple[KnownMachine, ...] = ()) ->
 
 
 def known_machines(resources: Iterable[Mapping[str, Any]]) -> tuple[KnownMachine, ...]:
-    """Return the machines whose claims pin a host key, as far as those can be decrypted."""
+    """Return the machines whose step `node` pins a host key, as far as it can be decrypted."""
     known: list[KnownMachine] = []
     for each in resources:
         urn, inputs = each["urn"], each.get("inputs") or {}
@@ -196,8 +199,9 @@ def write_sudo(properties: dict[str, Any], *, sudo: bool) -> None:
 def convert(step: Mapping[str, Any], login: Login, sha256: str = "") -> dict[str, Any]:
     """Return an exported step as the other transport would have recorded it, with its old URN.
 
-    `login` has that transport. For an upload, `sha256` replaces the hash of its file. The plugin
-    compares inputs, deletes by outputs, and refuses unknown or missing keys, so both are converted.
+    `login` has that transport. For an upload, `sha256` replaces the hash of its file. Inputs and
+    outputs are both converted: the plugin compares the inputs, runs a deletion from the outputs,
+    and refuses unknown or missing keys.
     """
     is_upload = kind_of(step) is StepKind.UPLOAD
     if is_upload:

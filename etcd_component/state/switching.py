@@ -1,4 +1,7 @@
-"""The conversion of an exported state to the other transport. Pure; secrets must be plain text."""
+"""Convert an exported state from one SSH transport to the other: built-in or OpenSSH.
+
+The conversion performs no I/O. The state's secrets must be plain text.
+"""
 
 import ipaddress
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -31,7 +34,7 @@ class RecordedMachine:
 
 
 class StateConversion:
-    """The steps and servers of some components that do not have the `wanted` transport yet."""
+    """The conversion of some components' steps and client servers to the `wanted` transport."""
 
     def __init__(
         self, deployment: Mapping[str, Any], components: Collection[str], wanted: Transport
@@ -63,7 +66,7 @@ class StateConversion:
     def _find_machines(
         self, pending: Sequence[tuple[str, _Resource]]
     ) -> Iterator[tuple[str, RecordedMachine]]:
-        """Yield pairs of a component and a machine, from the claims and then the first contacts."""
+        """Yield pairs of a component and a machine, from the steps `node` and then `login`."""
         for kind in ("node", "login"):
             for component, step in pending:
                 owner = resource_names.owner_of(resource_names.of_urn(step["urn"]), kind)
@@ -107,8 +110,9 @@ class StateConversion:
     def _unused_uploads(self, logins: Mapping[RecordedMachine, Login]) -> set[str]:
         """Return the steps whose files an interrupted update left in the previous home directory.
 
-        No step sees that directory after the switch, so the next update must repeat these steps.
-        `agent_delivery` decides that for the agent itself.
+        The switch can change the home directory in which steps run. No step sees the previous
+        directory then, so the next update must repeat these steps. The upload of the agent is not
+        included, because `agent_delivery` decides whether to repeat it.
         """
         unused = set()
         for name, step in self._by_name.items():

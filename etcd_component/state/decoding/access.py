@@ -1,4 +1,8 @@
-"""A cluster's passwords, and the progress of a change of root's password."""
+"""Decode a cluster's passwords, and the progress of a change of root's password.
+
+A generation is the number that the user increments to replace a password. A rollout is the step
+that restarts a member if its files have changed.
+"""
 
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -53,8 +57,9 @@ def _reached_generation(
     """Return the newest generation of root's password that etcd has or may have, or 0.
 
     The step that sets the password may have run without leaving a record, but only after all
-    rollouts. `rollouts` are the standard inputs of those steps, which hold the password. If secrets
-    are encrypted, no rollout can be shown to be outstanding, so the newest generation counts.
+    rollouts. So the newest generation counts unless a rollout still lacks its password. `rollouts`
+    are the standard inputs of the rollouts, which hold the password. If secrets are encrypted, no
+    rollout can be shown to lack it, so the newest generation counts.
     """
     wanted = known.get(newest, "")
     is_behind = any(wanted and logins and json.dumps(wanted) not in logins for logins in rollouts)
@@ -105,8 +110,9 @@ def _managed_grants(
 ) -> Iterator[tuple[str, Grants | None]]:
     """Yield name and grants of each user or role that the deletion of its step removes from etcd.
 
-    The delete script decides, because a step's name is not enough: the step of a held user may have
-    no script, and the steps of a cluster named like `etcd-user-x` have the same prefix.
+    The delete script decides, because a step's name is not enough. The step of a user that a
+    credential rotation keeps valid may have no script, and the steps of a cluster named like
+    `etcd-user-x` have the same prefix.
     """
     prefix = f"{cluster}-{kind}-"
     for name in state.command_names(prefix):

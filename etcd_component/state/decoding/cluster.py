@@ -1,4 +1,4 @@
-"""The record of a cluster, from its parts and its Stashes."""
+"""Decode the record of a cluster from its instances, its other resources and its Stashes."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -1,4 +1,8 @@
-"""A cluster's unfinished credential rotations, from the newer of their two records."""
+"""Decode a cluster's unfinished rotations of clients' credentials.
+
+An update records the rotations in `Pki` before its steps, and in the cluster at its end. The newer
+record counts.
+"""
 
 from etcd_component.model import resource_types
 from etcd_component.shared.access.hold import Hold
@@ -8,7 +12,10 @@ from etcd_component.state.values import is_secret
 
 
 def read(state: LastUpdate, cluster: str) -> CredentialRotations:
-    """Return the rotations that the last update left open, or began if it was interrupted."""
+    """Return the rotations that the last update left open.
+
+    If that update was interrupted, return the rotations that it began with.
+    """
     begun = _recorded_by(state, resource_types.PKI, cluster)
     left = _recorded_by(state, resource_types.CLUSTER, cluster)
     return begun if begun.number > left.number else left

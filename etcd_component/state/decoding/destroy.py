@@ -1,4 +1,4 @@
-"""The traces of a destroy that has not finished."""
+"""Detect in the state a destroy that has not finished."""
 
 from collections.abc import Sequence
 
@@ -7,11 +7,12 @@ from etcd_component.state.last_update import LastUpdate
 
 
 def has_begun(state: LastUpdate, cluster: str, instances: Sequence[str]) -> bool:
-    """Return whether a destroy has begun to delete the steps of members, which may still run.
+    """Return whether a destroy has begun to delete the steps of members that may still be running.
 
-    This stays true until an update has registered all those steps again. The evidence is the step
-    that enables authentication, which no update deletes and which depends on every rollout. A
-    destroy deletes that step before the rollouts, and an update creates it after them.
+    This stays true until an update has registered all those steps again. The evidence is the
+    absence of the step that enables authentication. No update deletes that step, and it depends on
+    every rollout (a member's restart step). So a destroy deletes it before the rollouts, and an
+    update creates it after them.
     """
     if resource_names.authentication(cluster) in state.commands:
         return False

@@ -1,4 +1,8 @@
-"""The records of instances and of the monitor's machines, from the results of their steps."""
+"""Decode the records of instances and of the monitor's machines from the results of their steps.
+
+The step `node` claims a machine, which reserves it for this stack. The step `rollout` restarts a
+member if its files have changed.
+"""
 
 from collections.abc import Mapping
 from dataclasses import replace
@@ -64,7 +68,8 @@ def instance_record(
         lost=lost,
         retained=not lost and state.retains(resource_types.CLUSTER, cluster, node),
         deleted_with=node.deleted_with if node else "",
-        # After an unfinished destroy, a separate step makes a removed member leave.
+        # After an unfinished destroy, a separate step makes a removed member leave, so
+        # `retain_on_delete` does not keep it in the cluster.
         stays_member=not (lost or is_destroying)
         and state.retains(resource_types.CLUSTER, cluster, member),
         protected=any(state.protects_command(each.name) for each in (node, member) if each),

@@ -1,4 +1,4 @@
-"""A cluster's CAs, keys and certificates."""
+"""Decode a cluster's CAs, keys and certificates from the state."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -111,7 +111,8 @@ def _without_generated(
         named = state.find_resources(
             resource_types.CA_CERTIFICATE, resource_names.generated_ca(cluster, number)
         )
-        # A program may make its own CA with a resource of the same type.
+        # Remove only a CA that `Pki` has generated. A program may make its own CA with a resource
+        # of the same type, and that CA is external.
         if any(resource_types.is_within(each.urn, resource_types.PKI) for each in named):
             bundle = bundle.replace(ca.pem, "")
     return bundle.strip()
@@ -128,7 +129,8 @@ def _rotation_steps(state: LastUpdate, cluster: str, step: str) -> Iterator[tupl
 def _revocations(state: LastUpdate, cluster: str, used_cas: Sequence[int]) -> Revocations:
     recorded = state.output(resource_types.PKI, cluster, "revocations") or {}
     if "ended" not in recorded:
-        # Releases up to 0.4 forgot the certificates of a client when they removed it.
+        # Releases up to 0.4 forgot a client's certificates when they removed the client, so any CA
+        # in use may have signed certificates that the state lacks.
         return Revocations(incomplete_cas=sorted(used_cas))
     cas = [*map(int, recorded["incomplete_cas"])]
     return Revocations(recorded["ended"], recorded["labels"], cas)

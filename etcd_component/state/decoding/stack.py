@@ -1,4 +1,4 @@
-"""The record of a whole stack."""
+"""Decode the record of a whole stack from its state."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any

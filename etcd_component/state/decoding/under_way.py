@@ -1,6 +1,7 @@
-"""The operations that updates have begun and not finished, as far as the state shows them.
+"""Detect the operations that updates have begun and not finished, as far as the state shows them.
 
-A defragmentation and a hand-back leave no trace in the state; only the nodes know of them.
+A defragmentation and a hand-back (the return of an adopted cluster to the tool that managed it
+before) leave no trace in the state; only the nodes know of them.
 """
 
 from collections.abc import Iterator, Mapping
@@ -51,7 +52,8 @@ def _membership_changes(state: LastUpdate, record: ClusterRecord) -> Iterator[Op
 
     Both kinds of instance lack some of their steps, so only the position in the state tells them
     apart. The engine first lists the resources that the last update registered, which end with the
-    safeguard. An instance after the safeguard was not registered, and so is leaving.
+    cluster's resource `safeguard`. An instance after that resource was not registered, and so is
+    leaving.
 
     If the order is unknown, a member that has left is taken for a joining member. An update that
     does not declare the member then undoes that join.
@@ -69,7 +71,8 @@ def _membership_changes(state: LastUpdate, record: ClusterRecord) -> Iterator[Op
 def _counter_changes(members: _Members) -> Iterator[Operation]:
     """Yield the unfinished moves, rejoins and repairs, by comparing the steps' counters.
 
-    The claim is the first step that gets a new number, and the rollout is the last.
+    Each of these operations has a counter. The step that claims the node gets a new value first, so
+    an operation is unfinished while a later step still has the previous value.
     """
     for each in members.values():
         if each.move.count != each.move.announced:

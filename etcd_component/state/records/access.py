@@ -1,4 +1,8 @@
-"""The record of a cluster's passwords."""
+"""The record of a cluster's passwords.
+
+A generation is the number that the user increments to replace a password. A user is held while a
+hold keeps its former login valid, until the client's servers use the new credentials.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -16,7 +20,10 @@ class AccessRecord:
     prunes: bool = False
     """Whether unmanaged users and roles are removed."""
     root_passwords: Mapping[int, str] = field(default_factory=dict, repr=False)
-    """Root's passwords by generation. A destroy deletes them after the nodes."""
+    """Root's passwords by generation.
+
+    A destroy deletes them only after it has uninstalled the nodes.
+    """
     protected_generations: frozenset[int] = frozenset()
     """The generations in `root_passwords` that Pulumi refuses to delete."""
     applied_root_password: str = field(default="", repr=False)

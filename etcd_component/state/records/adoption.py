@@ -1,4 +1,4 @@
-"""The record of a cluster that was taken over while it ran."""
+"""The record of an adoption, in which this stack takes over a running cluster."""
 
 from dataclasses import dataclass
 
@@ -13,9 +13,15 @@ class AdoptionRecord:
     found: Adoption | None = None
     """What the inspection found on the nodes."""
     has_begun: bool = False
-    """Whether the adoption has claimed a node. Until then `found` may be corrected."""
+    """Whether the adoption has reserved a node for this stack.
+
+    Until then `found` may be corrected.
+    """
     is_finished: bool = False
-    """Whether all members, users and backups are taken over. The nodes learn it afterwards."""
+    """Whether all members, users and backups are taken over.
+
+    The nodes are notified only after this is recorded.
+    """
     is_auth_off: bool = False
     """Whether the inspection found authentication off, and no update has turned it on."""
 
@@ -26,7 +32,10 @@ class AdoptionRecord:
 
     @property
     def returning(self) -> list[str]:
-        """The instances that a destroy hands back with their data, instead of uninstalling them."""
+        """The instances that a destroy returns to their previous management, with their data.
+
+        A destroy does that instead of uninstalling them while the adoption is unfinished.
+        """
         return list(self.found.members) if self.found and self.is_pending else []
 
     @property

@@ -1,4 +1,8 @@
-"""The record of a cluster: what was applied to each instance, and what is under way."""
+"""The record of a cluster: what was applied to each instance, and which operations are unfinished.
+
+An update claims a node, which reserves it for this stack, before it installs anything there. A
+rollout is the step that restarts a member if its files have changed.
+"""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -56,11 +60,17 @@ class ClusterRecord:
     """The number of a later, unfinished restore that has reached a node; 0 without one."""
     left_behind: tuple[LeftBehind, ...] = ()
     tracks_left_behind: bool = False
-    """Whether `left_behind` is complete. Releases up to 0.4 did not record it."""
+    """Whether `left_behind` lists all machines that missed a restore.
+
+    Releases up to 0.4 did not record those machines.
+    """
     declared: Mapping[str, Any] = field(default_factory=dict)
     """The `cluster_document` of the last update, to compare with the current one; may be empty."""
     deliveries: Mapping[str, Delivery] = field(default_factory=dict, repr=False)
-    """The delivery of each client with `hosts`, by name; empty if it cannot be decrypted."""
+    """The servers and file locations of each client with `hosts`, by name.
+
+    Empty if they cannot be decrypted.
+    """
     endpoints: tuple[str, ...] = ()
     installed_backup: Mapping[str, Any] = field(default_factory=dict, repr=False)
     """The settings of `render.backup`, keys included; empty without backups."""
@@ -69,7 +79,7 @@ class ClusterRecord:
     proxy_login: str | None = field(default=None, repr=False)
     """The proxy's `user:password`; empty if it had no login, and None if that is unknown."""
     terms: Terms = Terms.INVENTORY
-    """Whether the last update declared the cluster by an inventory or by arguments.
+    """Whether the last update declared the cluster by an inventory or by a program's arguments.
 
     Releases up to 0.3 did not record this.
     """
@@ -190,7 +200,7 @@ class ClusterRecord:
         return next(filter(None, (self.instance(voter.name).etcd_config for voter in voters)), "")
 
     def cert_names(self, instance: str) -> set[str]:
-        """Return the names in a member's certificate, except those that it always has."""
+        """Return the names in a member's certificate, except defaults such as `localhost`."""
         always = {
             instance,
             self.name,
@@ -228,9 +238,11 @@ class ClusterRecord:
 
     @property
     def situation(self) -> Situation:
-        """The situation for the table of operations, as far as the state shows it.
+        """The unfinished operations, and which operations can no longer be undone.
 
-        It has no troubles, because those are observed on the machines.
+        The rules in `shared/operations/table.py` decide from this whether another operation may
+        begin. The value has no troubles, such as a lost quorum, because those are observed on the
+        machines.
         """
         irreversible = {Operation.RESTORE} if self.serving_restored_data else set()
         if self.access.root_generation > 1:

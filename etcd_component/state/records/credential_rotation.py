@@ -1,4 +1,8 @@
-"""The record of the logins and certificates that clients may still use."""
+"""The record of the former logins and certificates that clients may still use.
+
+A rotation replaces a client's credentials. Its hold lists the former logins and certificates, which
+the members keep valid until the client's servers are verified to use the new ones.
+"""
 
 from dataclasses import dataclass, field
 from functools import reduce
@@ -34,7 +38,8 @@ class CredentialRotation:
 class CredentialRotations:
     """The unfinished rotations of a cluster.
 
-    An update records them twice under one number: before its steps, and after its delivery.
+    An update records them twice under one number: before its steps, and after it has delivered the
+    clients' files.
     """
 
     unfinished: tuple[CredentialRotation, ...] = ()

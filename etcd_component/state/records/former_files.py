@@ -1,4 +1,7 @@
-"""The record of the files that a client without `hosts` may still have."""
+"""The record of the outdated files that a client without `hosts` may still have.
+
+No update delivers files to such a client, so the user replaces them by hand.
+"""
 
 from dataclasses import dataclass
 

@@ -1,4 +1,9 @@
-"""The record of an instance: whether it is a member, and what updates have applied to it."""
+"""The record of an instance: whether it is a member, and what updates have applied to it.
+
+An update claims a node, which reserves it for this stack, before it installs anything there. A
+rollout is the step that restarts a member if its files have changed. The seed of a restore is the
+one instance that restores the backup; the others then join it.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -125,7 +130,7 @@ class InstanceRecord(MachineRecord):
     """The instance's first address, data directory and role; empty if they are secret."""
     declared: Declared | None = None
     passwords: str = field(default="", repr=False)
-    """The `passwords_digest` that the last update wanted, recorded along with `declared`."""
+    """The digest of the declared passwords (`passwords_digest`), recorded along with `declared`."""
     declared_peer_url: str = ""
     """The declared peer URL. A state converted from release 0.1 has both URLs but no `declared`."""
     declared_client_url: str = ""
@@ -145,12 +150,16 @@ class InstanceRecord(MachineRecord):
     config: Mapping[str, str] | None = None
     """`etcd.yaml` and the unit, by file name."""
     services: Mapping[str, Mapping[str, str]] = field(default_factory=dict, repr=False)
-    """The services whose steps the state has, each with the files of its input, unless secret.
+    """The files of each optional service, such as the exporter, by service and file name.
 
+    A service is listed if the state has its step, and has no files if the step's input is secret.
     These steps leave the state when a removal begins, even if the uninstall then fails.
     """
     backed_up_before: str | None = None
-    """The change that the last backup before an update was for (`render.backup.risky_settings`)."""
+    """The version and CA settings for which the last backup before an update was taken.
+
+    See `render.backup.risky_settings`.
+    """
     defrag_settings: str = field(default="", repr=False)
     preferred_leaders: list[str] | None = None
     """The voters that the node prefers in leader transfers; None without a leader's zone."""
@@ -172,7 +181,8 @@ class InstanceRecord(MachineRecord):
     early_passwords: tuple[str, ...] = field(default=(), repr=False)
     """Root's passwords as the step `binary` received them.
 
-    They are needed because an adopted member already runs before its step to join.
+    An adopted member already runs before its join step has recorded `root_passwords`, so these are
+    needed too.
     """
 
     @property

@@ -1,7 +1,7 @@
-"""The machines that missed a restore.
+"""The record of the machines that missed a restore.
 
-Each has its own Stash, which stays after the machine and `etcd_restore` are removed from the
-inventory.
+Each machine has its own Stash, which stays after the machine and `etcd_restore` are removed from
+the inventory.
 """
 
 from dataclasses import dataclass

@@ -1,4 +1,8 @@
-"""What the machine of an instance and that of a monitor have in common: a login and a claim."""
+"""The part of the record that an instance's machine and a monitor's machine have in common.
+
+It consists of a login and a claim. An update claims a machine before it installs anything there, so
+that no other stack can change the machine.
+"""
 
 from dataclasses import dataclass, field
 
@@ -40,9 +44,9 @@ class MachineRecord:
     was_reached: bool = False
     """Whether an update has logged in to the machine, which comes before the claim."""
     first_login: Login | None = field(default=None, repr=False)
-    """The login of the first contact.
+    """The login of the first step on the machine, which runs before the claim.
 
-    After an interrupted update it may differ from the claim's.
+    After an interrupted update it may differ from the claim's login.
     """
     claim: ClaimRecord | None = None
     lost: bool = False
@@ -72,7 +76,7 @@ class MachineRecord:
 
     @property
     def pinned_login(self) -> Login | None:
-        """The login that pins the machine's host key: that of the claim or of the first contact."""
+        """The login with the recorded host key: the claim's, or else `first_login`."""
         return self.claim.login if self.claim else self.first_login
 
     @property

@@ -10,7 +10,7 @@ from etcd_component.state.records.pki import CertificateRecord
 
 @dataclass(frozen=True, slots=True)
 class MonitorMachine(MachineRecord):
-    """A machine that an update has reached for the monitor."""
+    """A machine that an update has logged in to, in order to install the monitor."""
 
     files: Mapping[str, str] = field(default_factory=dict)
     """Its units, targets and rules, by file name."""
@@ -37,7 +37,7 @@ class MonitorRecord:
 
     @property
     def claimed(self) -> dict[str, MonitorMachine]:
-        """The entries of `machines` that are claimed."""
+        """The entries of `machines` that an update has reserved for this stack's monitor."""
         return {name: each for name, each in self.machines.items() if each.claim}
 
     @property

@@ -56,7 +56,7 @@ class Revocations:
     """
 
     ended: Mapping[str, Sequence[str]] = field(default_factory=dict)
-    """By client, the serial numbers that a removal or a change of its login has revoked."""
+    """The serial numbers that a client's removal or change of login has revoked, by client."""
     labels: Sequence[str] = ()
     """The entries that the revocation list of every member is to have."""
     incomplete_cas: Sequence[int] = ()

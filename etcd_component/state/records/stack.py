@@ -110,7 +110,11 @@ class StackRecord:
         return None
 
     def history(self, address: str, instance: Instance | None = None) -> History:
-        """Return what is known of the machine of an instance, or else of the monitor."""
+        """Return what the state knows for an SSH login to the machine at `address`.
+
+        That includes its pinned host key. The machine belongs to `instance`, or to the monitor if
+        that is None.
+        """
         monitor = resource_names.monitor_on(address)
         name = instance.name if instance else monitor
         tenants = [each.name for each in self.instances.values() if each.address == address]
@@ -133,12 +137,12 @@ class StackRecord:
 
     @cached_property
     def servers(self) -> tuple[Node, ...]:
-        """The servers of all clients."""
+        """The servers that run the clients of all clusters, such as database servers."""
         deliveries = (each for one in self.clusters.values() for each in one.deliveries.values())
         return tuple(dict.fromkeys(server for each in deliveries for server in each.servers))
 
     def server_history(self, address: str) -> History:
-        """Return what is known of a client's server, which may be or have been a member too."""
+        """Return the `history` of a client's server, which may be or have been a member too."""
         history = self.history(address)
         pinned = (e.login for e in self.servers if e.address == address and e.login.host_key)
         bastions = filter(None, (each.login.bastion for each in self.servers))
