@@ -1,4 +1,4 @@
-"""The stack and `-K` of the running command, which every advised command repeats."""
+"""Commands that messages advise. They repeat the stack and `-K` of the running command."""
 
 import contextlib
 import shlex

@@ -144,7 +144,11 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
 # fmt: on
 
 _ABBREVIATED: Final = {"--fail-on-postgres": "--fail-on-"}
-"""The longest abbreviation that each flag keeps, although a newer flag has the same prefix."""
+"""The longest ambiguous abbreviation that still selects each of these flags.
+
+A newer flag has the same prefix, so argparse would otherwise reject abbreviations that used to
+work.
+"""
 _STATUSES: Final = {
     "status": (
         "healthy, no drift",
@@ -307,7 +311,8 @@ def parse(words: list[str]) -> dict[str, Any]:
     if "directory" in found and found.stack is None and str(found.directory) in rest:
         # `monitoring prod` must not write the keys of the selected stack into ./prod.
         first = getattr(found, "name", str(found.directory))
-        # A path cannot be the name of a client, so the word before it is that name.
+        # A word with a slash cannot be a client's name. It is then the directory, and the word
+        # before it is the client.
         is_complete = "name" in found and "/" in str(found.directory)
         if not is_complete and _is_stack(first):
             fix = f"If {found.directory} is the directory, write ./{found.directory}"

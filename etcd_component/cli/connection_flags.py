@@ -1,4 +1,4 @@
-"""The flags that say how to reach an etcd which is in no stack."""
+"""The flags that say how to reach an etcd that no stack manages."""
 
 import getpass
 import os

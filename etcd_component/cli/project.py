@@ -104,7 +104,8 @@ def selected_stack() -> str:
     Raises ReportedError.
     """
     if named := os.environ.get("PULUMI_STACK"):
-        # Pulumi may complete this variable with another organization than it adds to `--stack`.
+        # Pulumi may resolve a bare name in this variable to another organization than the same name
+        # after `--stack`, so name the organization if they differ.
         return selected_namesake(named) or named
     try:
         return _shorten_stack_name(backend.full_name(""))

@@ -100,13 +100,20 @@ class Stack:
 
     @property
     def terms(self) -> Terms:
-        """The wording of messages: that for a program if all clusters use it."""
+        """The terms in which messages name settings.
+
+        They are a program's arguments if all clusters were declared that way, and else the
+        inventory's keys.
+        """
         found = {each.terms for each in self.previous.clusters.values()}
         return Terms.ARGUMENTS if found == {Terms.ARGUMENTS} else Terms.INVENTORY
 
     @property
     def _reads_settings(self) -> bool:
-        """Whether the stack has an inventory. A typed program may have `etcd:` keys of its own."""
+        """Whether the stack's program reads an inventory and the `etcd:` settings.
+
+        If it does not, unknown `etcd:` keys are no error, because a typed program may have its own.
+        """
         texts = (self.values.get(f"{NAMESPACE}:{key}") for key in ("inventory", "inventoryFile"))
         if any(text not in (None, "", "{}") for text in texts):
             return True

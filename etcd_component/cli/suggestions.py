@@ -18,9 +18,9 @@ TASKS: Final = {
     "change-a-setting": ("change a setting", "config configure set edit"),
     "adoption": ("adopt a running cluster", "adopt import"),
 }
-"""The tasks that are done by an edit, by manual page.
+"""The tasks that have no command but need an edit of the configuration, by manual page.
 
-Each has a description, and the commands that users try for it.
+Each has a description, and the command names that users may guess for it.
 """
 
 _SYNONYMS: Final = {
@@ -62,7 +62,7 @@ def explain_unknown_command(words: Sequence[str], commands: Collection[str]) -> 
             f" See `etcd-cluster help {topic}`."
         )
         by_word |= dict.fromkeys(tried.split(), text)
-    # `restart` and `reboot` are no misspelt `restore`.
+    # List `restart` and `reboot`, so that they are not taken for typos of `restore`.
     by_word |= dict.fromkeys(("restart", "reboot"), "See `etcd-cluster help reboot`.")
     by_word["logs"] = "See `etcd-cluster help set-up-monitoring/logs`."
     if command := next((word for word in words if word in commands), None):

@@ -51,7 +51,7 @@ def show(*messages: str) -> None:
 
 
 def say(*messages: str, end: str = "\n") -> None:
-    """Print messages on standard error, because standard output may be evaluated."""
+    """Print messages on standard error, which keeps them out of `eval` and pipes."""
     _write("\n".join(map(_render_and_filter, messages)) + end, sys.stderr)
 
 
@@ -125,7 +125,8 @@ def _writing(stream: TextIO) -> Iterator[None]:
             yield
             stream.flush()
         except ConnectionError:
-            # Python flushes the stream again at its exit, and a failure there changes the status.
+            # Point the stream at the null device. Python flushes it again at exit, and a failure
+            # there would change the exit status.
             with open(os.devnull, "wb") as null:  # noqa: PTH123 - a device
                 os.dup2(null.fileno(), stream.fileno())
             _Screen.discarded.add(stream)

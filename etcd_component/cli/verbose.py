@@ -24,7 +24,8 @@ def command_log(*, is_verbose: bool) -> Iterator[None]:
     with contextlib.ExitStack() as context:
         writers = handlers.file_writers(handlers.FILE_VARIABLE, warn=_warn)
         if handlers.FILE_VARIABLE in os.environ:
-            # The program may run in another directory, and need not repeat the warning.
+            # Pass the program an absolute path, because it may run in another directory. If the
+            # file cannot be written, pass none, so that the program does not repeat the warning.
             path = handlers.path_in(handlers.FILE_VARIABLE) if writers else ""
             context.enter_context(set_temporarily({handlers.FILE_VARIABLE: path}))
         if is_verbose:

@@ -39,7 +39,10 @@ def is_broken(folder: Path) -> bool:
 
 
 def interpreters(folder: Path) -> list[Path]:
-    """Return the links to the environment's Python, which the module venv would not replace."""
+    """Return the links to the environment's Python.
+
+    A repair must delete them first, because `python -m venv` does not replace them.
+    """
     links = sorted(folder.glob("bin/python*"))
     return [each for each in links if re.fullmatch(r"python[\d.]*", each.name)]
 
@@ -60,7 +63,8 @@ def require_working(stack: str) -> None:
 def _repair_command(root: Path, name: str, stack: str) -> str:
     if init_project.is_written(root) and Path(name) == Path("venv"):
         return shlex.join(["etcd-cluster", "init", str(root), "--stack", stack])
-    # `venv --clear` would empty the folder, which may be the project's own or a shared one.
+    # Do not advise `venv --clear`: it would empty the folder, which may be the project's own or a
+    # shared one.
     unlink = ["rm", "-f", *map(str, interpreters(root / name))]
     create = [BASE_PYTHON, "-m", "venv", str(root / name)]
     install = [str(root / name / "bin/pip"), "install", "-r", str(root / "requirements.txt")]

@@ -1,4 +1,4 @@
-"""The index of the search: the sections of the manual, their terms, and the known messages."""
+"""The search index: the sections of the manual, their terms, and the known messages."""
 
 import functools
 import re
@@ -29,7 +29,10 @@ class ManualEntry:
     topics: frozenset[str]
     """The topics of `etcd-cluster help` that lead to the section."""
     names: list[Passage]
-    """The section's heading, then the index's questions, or their parts, that link to it."""
+    """The section's heading, then the questions in docs/README.md that link to the section.
+
+    If only a part of a question links here, that part is listed.
+    """
     context: list[Passage]
     """The page's topic and questions, and the headings above the section."""
     links: list[Passage]

@@ -1,4 +1,4 @@
-"""Recognises an error message in a pasted log line, whose other words would hide it."""
+"""Finds the error message in a pasted log line, so that the search ignores the rest of the line."""
 
 import re
 from typing import Final

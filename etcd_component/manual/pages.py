@@ -10,7 +10,7 @@ from typing import Final
 
 _INSTALLED: Final = Path(__file__).resolve().with_name("files")
 ROOT: Final = _INSTALLED if _INSTALLED.is_dir() else _INSTALLED.parents[2]
-"""The folder that contains `docs`: in a wheel the one that pyproject.toml fills, or a checkout."""
+"""The folder that contains `docs`: `manual/files` in an installed wheel, else the checkout."""
 
 INDEX: Final = "docs/README.md"
 GENERAL: Final = {

@@ -10,7 +10,7 @@ from etcd_component.manual import pages, words
 
 _UNSEEN: Final = re.compile(r"\A.*|<!--(?s:.*?)-->")
 _ITEM: Final = r"(?:-|\d+\.) "
-# A parser of Markdown would add half to the time of a search.
+# A regular expression is used because a Markdown parser would make a search about 50% slower.
 _BLOCK: Final = re.compile(
     r"(?m)^ *(?:```.*(?P<code>(?s:.*?))^ *```|\|(?P<row>.*)\|$"
     rf"|(?:{_ITEM})?(?P<prose>\S.*(?:\n *(?!{_ITEM}|```|\|)\S.*)*)(?=(?P<fence>\s*```))?)"

@@ -38,7 +38,10 @@ class Weights:
     least_coverage: float = 0.3
     """The share of the question that a section must contain to be a hit."""
     quote: int = 6
-    """The number of words from which a section with exactly these words ranks first."""
+    """The fewest words for which a question counts as a quotation.
+
+    A section that contains the quotation word for word ranks above those that do not.
+    """
     same_page: float = 0.85
     """The factor applied to a score for each better hit on the same page."""
     precision: int = 10**6

@@ -23,7 +23,7 @@ _TLS_FLAGS = (
     f"-tlsKeyFile={DIRECTORY}/tls/server.key",
     "-tlsMinVersion=TLS12",
     f"-httpAuth.username={HTTP_USER}",
-    # A file, because all users can read command lines.
+    # Pass the password in a file, because all users can read command lines.
     f"-httpAuth.password=file://{DIRECTORY}/login/password",
 )
 

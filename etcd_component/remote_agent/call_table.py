@@ -1,4 +1,4 @@
-"""The agent's commands that are called outside a Pulumi Command, and how each proves its run."""
+"""The agent's commands that are called outside a Pulumi Command, with timeouts and answers."""
 
 from collections.abc import Callable, Mapping
 from functools import partial
@@ -11,19 +11,22 @@ class Call(NamedTuple):
     """How a command is called, and how it answers."""
 
     seconds: float
-    """The timeout. `ssh` notices a dead node sooner."""
+    """The timeout in seconds. It may be long, because `ssh` notices a dead node by itself."""
     key: str = ""
     """A key of the JSON document that the command must print, if any."""
     has_proof: bool = True
     """Whether the command must print the line that `command_line.has_proof` looks for."""
     name_flag: str = "--name"
-    """The option that takes the instance's name; empty if the command applies to any."""
+    """The option that takes the instance's name; empty if the command takes no name."""
     answers_despite_failure: Callable[[Mapping[str, Any]], bool] = lambda _: False
     """A test of whether a document counts as an answer despite a non-zero exit status."""
 
 
 _report = partial(Call, has_proof=False, name_flag="")
-"""A read-only command that needs no claim. Its document is its proof."""
+"""A read-only command that works on an unclaimed node.
+
+Its JSON document proves that it has run, so it needs no closing line.
+"""
 _rotation = partial(Call, 150, name_flag="--instance")
 
 CALLS: Final = {
@@ -58,5 +61,8 @@ CALLS: Final = {
     "stored-scopes": _report(9, "scopes"),
 }
 GUEST: Final = Call(9, "reports", has_proof=False, answers_despite_failure=bool)
-"""The guest prints its reports last, so they are valid even if the connection then breaks."""
+"""The call of the guest on a client's server.
+
+The guest prints its reports last, so they are valid even if the connection then breaks.
+"""
 UPLOADS: Final = _report(15, "home")

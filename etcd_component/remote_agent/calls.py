@@ -1,4 +1,4 @@
-"""The one way to call the agent or the guest outside a Command.
+"""Calls over SSH, outside a Pulumi Command, of the agent or of the guest on a client's server.
 
 A call returns only if the program has run to its end, and raises `CallError` otherwise. Exit status
 0 is no proof of that: a forced command or a login shell may end with it too.
@@ -91,7 +91,7 @@ class Agent:
     """The agent on a machine, and the instance that its commands apply to, if any."""
 
     node: Login | SshClient
-    """The way to the machine. For a `Login`, each call prepares its own files for `ssh`."""
+    """The login or the prepared SSH client. With a `Login`, each call prepares its own client."""
     cluster: str = ""
     name: str = ""
     owner: str = ""

@@ -47,8 +47,8 @@ exec "$python" -ISXutf8 -c {program} {name} "$@" </dev/null
 }}
 """
 
-# Steps record this script, so a change uploads every file again. The temporary file's name does not
-# match the agent's pattern for its own files.
+# Steps record this script, so a change to it uploads every file again. The temporary file is named
+# so that the agent does not take it for one of its own files.
 _RECEIVE = (
     'umask 077; d=$(dirname "$1") && mkdir -p "$d" && t=$(mktemp "$d/.upload-XXXXXX") || exit;'
     ' cat >"$t" && [ "$(sha256sum <"$t")" = "$2  -" ] && mv -fT "$t" "$1" && exit;'

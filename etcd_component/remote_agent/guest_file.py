@@ -1,4 +1,4 @@
-"""Pack the guest into one script, which imports its modules from memory."""
+"""Pack the guest, the program for clients' servers, into one script that imports from memory."""
 
 import base64
 import json

@@ -24,9 +24,10 @@ _REFUSAL: Final = ("etcd-node: ", "etcd-monitor: ")
 
 
 def for_people(lines: Iterable[str]) -> list[str]:
-    """Return the lines without the results and without the proof's mark.
+    """Return the lines without the machine-readable results and the `[... done]` mark.
 
-    The proof's sentence is kept only if no earlier line has it.
+    The line with that mark is the proof that the agent has run. Its sentence is kept only if no
+    earlier line has it.
     """
     kept: list[str] = []
     for line in lines:

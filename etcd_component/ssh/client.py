@@ -124,7 +124,8 @@ class SshClient:
                 label=label,
                 env=_promptless_environment() | sudo_password.environment(),
                 cwd=paths.program_directory(),  # The stack's key file may be relative.
-                # With a bastion, `ssh` starts a second process, which must be killed too.
+                # With a bastion, `ssh` starts a second process. A session of their own lets `kill`
+                # end both.
                 start_new_session=True,
                 **streams,
             )
@@ -225,7 +226,8 @@ def _host_section(alias: str, logins: Sequence[Login], directory: Path, key_type
         "PreferredAuthentications": "publickey",
         "NumberOfPasswordPrompts": "1",
         "ServerAliveInterval": "2",
-        # A busy node can stall for seconds, and each command has a time limit of its own.
+        # Tolerate a minute of silence: a busy node can stall for seconds, and each command has a
+        # time limit of its own.
         "ServerAliveCountMax": "30",
         "LogLevel": "ERROR",
     }

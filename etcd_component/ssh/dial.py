@@ -53,7 +53,7 @@ def silent_hops(logins: Iterable[Login], seconds: float) -> list[tuple[str, int]
     deadline = time.monotonic() + seconds
     hops = dict.fromkeys(login.first_hop for login in logins if not login.uses_openssh)
     ports = [_Port(hop) for hop in hops]
-    # Daemon threads: resolving a name has no time limit.
+    # Use daemon threads, because resolving a name has no time limit and must not delay the exit.
     checks = [Thread(target=port.check, args=[deadline], daemon=True) for port in ports]
     for check in checks:
         check.start()
@@ -119,7 +119,7 @@ class _Port:
 
 def _sends_banner(connected: socket.socket, deadline: float) -> bool:
     """Return whether the banner arrives in time. A closed connection also counts."""
-    # With a client banner, sshd logs a closed connection and no error.
+    # Send a client banner, so that sshd logs only a closed connection, and no error.
     with ignoring(OSError):
         connected.sendall(_GREETING)
     received = b""

@@ -1,30 +1,31 @@
-"""The arguments of `launcher.sh`, by which steps and our own commands reach the system's `ssh`.
+"""The arguments of `launcher.sh`, the script through which steps and our commands run `ssh`.
 
-They are words NAME=VALUE, followed by the command line. A step records the first group, which is
-the same for every person, so later releases must go on reading it.
+They are words NAME=VALUE, followed by the command line. A step records those of the first table in
+the state. They are the same for every user, and later releases must go on reading them.
 
-| name | value; without it |
-|---|---|
-| `host` | the name that `ssh` is given |
-| `port`, `user` | the stack's; those of the person's configuration, else 22 and root |
-| `key` | the stack's key file, which is offered before the person's keys |
-| `pin` | the only lines of known_hosts that count, or `own` for the person's; no check |
-| `name` | what a host certificate must name |
-| `via`, `via_port`, ... | the same for the stack's bastion; the person's proxy, if any |
-| `upload` | the SHA-256 of the file to send, which names its links; standard input |
-| `target` | that file's path on the machine, which only the state's reader uses |
+| name | value | default |
+|---|---|---|
+| `host` | the host name for `ssh` | |
+| `port`, `user` | the stack's port and user | the user's SSH configuration, else 22 and root |
+| `key` | the stack's key file, which is offered before the user's keys | |
+| `pin` | the only trusted known_hosts lines, or `own` for the user's | no host key check |
+| `name` | the name that a host certificate must have | |
+| `via`, `via_port`, ... | the same for the stack's bastion | the user's proxy, if any |
+| `upload` | the SHA-256 by which the file to send is found | standard input is sent |
+| `target` | that file's remote path; used only by code that reads the state | |
 
 | only for our own commands | value |
 |---|---|
-| `seconds`, `pauses` | the limit of a connection, and the pauses between attempts |
-| `before` | shell code that runs before the line |
-| `options` | options of `ssh` without blanks, which outrank the launcher's |
-| `learn` | a directory that gets the host keys; the run shares nothing and has one attempt |
-| `attempt` | a `SudoAttempt`; a step has that of etcd |
+| `seconds`, `pauses` | the connection timeout, and the pauses between attempts |
+| `before` | shell code that runs before the command line |
+| `options` | options of `ssh` without blanks, which override the launcher's |
+| `learn` | a directory for the learned host keys; the run connects once, and shares no connection |
+| `attempt` | a `SudoAttempt`; steps use the default, `etcd` |
 
-With an empty line it only logs in, and prints two lines: the socket of the shared connection, and
-the `ControlPath` of its hops. A line that begins with sudo runs in root's home, and without sudo if
-the person logs in as root. `sudo_password.py` has the two variables that the launcher reads.
+With an empty command line the launcher only logs in, and prints two lines: the socket of the shared
+connection, and the `ControlPath` of its hops. A command line that begins with sudo runs in root's
+home, and without sudo if the user logs in as root. `sudo_password.py` defines the two environment
+variables that the launcher reads.
 """
 
 import contextlib

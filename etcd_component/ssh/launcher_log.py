@@ -49,7 +49,10 @@ class LauncherLog:
 
     @property
     def closed_tunnels(self) -> int:
-        """How many `ssh` processes have lost their proxy. A failed hop ends all that follow it."""
+        """The number of `ssh` processes that have lost their proxy.
+
+        When a hop fails, the `ssh` process of each later hop loses its proxy.
+        """
         return max(len(each.findall(self.before)) for each in _CLOSINGS) * self.is_proxied
 
     @property
@@ -77,7 +80,8 @@ def quotation(log: str) -> str:
 def read(log: str) -> LauncherLog | None:
     """Return the parts of a log; None unless it ends with a failed or lost connection."""
     before, _, last = log.strip().rpartition("\n")
-    # A command that is cut off may leave its own last line unfinished.
+    # Search anywhere in the last line: a command that is cut off may leave an unfinished line
+    # before the launcher's text.
     if not (found := _ENDING.search(last)):
         return None
     user, host, port, proxy, lost = found.group("user", "host", "port", "proxy", "lost")

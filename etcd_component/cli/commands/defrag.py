@@ -1,7 +1,8 @@
 """The command `defrag`: defragment one member after another, and disarm the alarm NOSPACE.
 
-Members, logins and root's password come from the state. This package's agent is sent with each
-call, so the installed agent may be older. Each node checks the cluster, and waits for its own turn.
+Members, logins and root's password come from the state. Each call runs this package's agent, and
+sends it if needed, so the installed agent may be older. Each node checks the cluster, and waits for
+its own turn.
 """
 
 import json
@@ -112,7 +113,7 @@ class _Sweep:
         terminal.show(f"{self._cluster.name}: {format_size(reclaimed)} reclaimed in all")
         if self._has_seen_alarm or any(decide.is_full(each) for each in after):
             self._disarm(survey)
-        # Otherwise the node that disarmed the alarm has reported that.
+        # If the alarm was raised, the node that disarmed it has already reported that.
         if not self._has_seen_alarm:
             terminal.show("the alarm NOSPACE is not raised")
 
@@ -209,8 +210,8 @@ class _Sweep:
     def _check_logins(self, member: DesiredMember) -> None:
         """Raise ReportedError if a restart would lock Patroni out of an etcd that takes writes.
 
-        The servers are asked only once after Patroni's keys could be read, so that an unresponsive
-        server hardly delays the recovery from NOSPACE.
+        Once Patroni's keys could be read, the result of the login test is reused for the other
+        members. An unresponsive server therefore delays the recovery from NOSPACE only once.
         """
         reading, takes_writes = defrag_logins.read_etcd(self._stack, self._cluster)
         if not self._may_restart(member, reading):
@@ -283,9 +284,9 @@ class _Sweep:
     def _disarm(self, survey: _Survey) -> None:
         """Disarm NOSPACE from the member that can best explain a failure.
 
-        Prefer a member that has missed a higher quota, because its node knows that remedy.
-        Otherwise take the member with the smallest file if even that is full: it shows best what a
-        defragmentation cannot reclaim.
+        Prefer a member whose quota is lower than that of the others, because its node can advise
+        how to apply the higher one. Otherwise, if even the smallest database file is full, take its
+        member: that file shows best how much a defragmentation cannot reclaim.
         """
         known = [each for each in survey.members if each.id in survey.declared and not each.error]
         highest = max(each.quota for each in survey.members)

@@ -21,7 +21,7 @@ _Members = dict[str, tuple[Scope, Server]]
 
 @dataclass(frozen=True)
 class TriedLogins:
-    """The result for all members of Patroni that have a key, in clauses for a message."""
+    """The problems with the logins of Patroni's running members, as clauses for a message."""
 
     rejected: list[str] = field(default_factory=list)
     unknown: list[str] = field(default_factory=list)

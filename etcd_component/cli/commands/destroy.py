@@ -204,7 +204,8 @@ def _destroy(
     question: str,
     flags: Mapping[str, bool],
 ) -> int:
-    # A node that keeps its guard refuses the uninstall, so both are skipped.
+    # Skip all deletions of an unreachable machine, that of its guard too. A node that still has its
+    # guard would refuse the uninstall.
     editing.skip_uninstalls(stack, [each.urn for each in uninstalls if each.owner in skipped])
     began = time.monotonic()
     try:
@@ -214,7 +215,8 @@ def _destroy(
             editing.skip_uninstalls(stack, ())
     if status:
         tried = [each for each in uninstalls if each.owner not in skipped]
-        # The steps have reported a local failure, and the warnings about PostgreSQL must follow.
+        # Ignore a failure of this machine: the steps have already reported it, and an exception
+        # would hide the warnings about PostgreSQL that follow.
         with ignoring(WorkstationError):
             _report_lost_machines(stack, previous, tried, began)
     return status

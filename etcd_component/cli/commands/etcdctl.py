@@ -49,7 +49,7 @@ def prepare_variables(values: Mapping[str, Any], stack: str, cluster: str | None
     cluster = cluster or clusters[0]
     names = ("client_urls", "ca_cert", "client_cert", "client_key", "root_password")
     login = {name: values[name][cluster] for name in names}
-    # The same directory at each call for a cluster, so that no old ones remain.
+    # Use the same directory at each call for a cluster, so that no old key files pile up.
     digest = hashlib.sha256(f"{stack}:{cluster}:{login['ca_cert']}".encode()).hexdigest()[:12]
     directory = _base_directory() / f"etcdctl-{digest}"
     try:

@@ -57,7 +57,7 @@ def _previous_files(directory: Path, stack: str) -> list[str]:
         return []
     manifest = json.loads(file.read_text(encoding="utf-8"))
     own = project.parse_stack_name(stack)
-    # Up to release 0.6, a manifest has no project.
+    # A manifest from release 0.6 or earlier names no project, so assume the current project.
     writer = StackName.parse(manifest["stack"], manifest.get("project", own.project))
     if writer != own:
         other = "" if writer.project == own.project else f" of the project {writer.project}"

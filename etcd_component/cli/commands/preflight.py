@@ -1,6 +1,6 @@
 """The command `preflight`: checks whether the nodes of a stack can run members; changes nothing.
 
-Each node runs this package's `etcd-node preflight`, which is sent with the call and not installed.
+Each node runs this package's `etcd-node preflight`, which is sent if needed, but not installed.
 """
 
 import shlex
@@ -39,7 +39,7 @@ from etcd_component.status.collect import nodes
 from etcd_component.text.words import NEW_ADDRESS
 
 SECONDS = 130
-"""Limit for `sudo -l`, which may ask a directory service."""
+"""The timeout of `sudo -l`, which may have to ask a slow directory service such as LDAP."""
 _NO_OWNER = "none"
 """A placeholder for the stack's owner before the first update. No node is claimed with it."""
 
@@ -139,7 +139,8 @@ def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
 
 def _server_result(login: Login) -> tuple[bool, str]:
     login = sudo_password.for_server(login)
-    # The server is trusted on first use; this check sends it none of the stack's secrets.
+    # Connect although the host key is not known yet. That is safe, because this check sends none of
+    # the stack's secrets.
     if login.lacks_host_key:
         login = replace(login, obstacle=())
     if problem := _server_problem(login):

@@ -53,7 +53,8 @@ def recover(stack: str) -> dict[str, Any] | None:
         with contextlib.suppress(FileNotFoundError):  # That run has just ended.
             _remove_stale_lock(lock, stack)
     files = [*(directory / "stacks" / owner).glob(f"{name}.json*")]
-    # Pulumi replaces a checkpoint atomically, but not its attributes, and fails on empty ones.
+    # Pulumi replaces a checkpoint atomically, but not its `.attrs` file. A killed run can leave
+    # that file empty, and Pulumi then fails, so remove it.
     for file in files:
         if re.fullmatch(
             rf"{re.escape(name)}\.json(\.gz|\.zst)?(\.bak)?\.?[0-9a-f]+\.tmp", file.name
@@ -103,7 +104,8 @@ def _is_running_since(pid: int, moment: float) -> bool:
 
     A process that started later has only reused the ID.
     """
-    # Read before the uptime, so that a delay between the two makes the process older, not younger.
+    # Read the clock before the uptime. A delay between the two then makes the process look older,
+    # so that a live run is never mistaken for a reused ID.
     now = time.time()
     try:
         with ignoring(PermissionError):

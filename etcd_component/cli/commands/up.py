@@ -24,7 +24,8 @@ MAX_BYTES: Final = 128 * 1024
 def preview(stack: str, options: Sequence[str] = (), *, diff: bool = False) -> int:
     """Preview an update; return Pulumi's exit status. Raises ReportedError."""
     virtualenv.require_working(stack)
-    # This fails for a stack that does not exist, which Pulumi would offer to create.
+    # The export fails for a stack that does not exist. That is intended, because Pulumi would offer
+    # to create the stack.
     state = recover(stack) or backend.export_state(stack, secrets=False)
     _check_stack_file(stack, options, state)
     return pulumi("preview", stack, *options, state=state, diff=diff)
@@ -77,7 +78,7 @@ def _check_stack_file(stack: str, options: Sequence[str], state: Mapping[str, An
 def config_size(values: Mapping[str, str]) -> int:
     """Return the size of PULUMI_CONFIG with these values, in bytes, with its final NUL."""
     text = json.dumps(values, ensure_ascii=False, separators=(",", ":"))
-    # Go writes these as `\u003c`.
+    # Go's JSON encoder writes each of `<>&` as an escape such as `\u003c`, which is 5 bytes longer.
     escaped = sum(text.count(character) for character in "<>&")
     return len(f"PULUMI_CONFIG={text}".encode()) + 1 + 5 * escaped
 

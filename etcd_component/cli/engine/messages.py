@@ -46,7 +46,8 @@ class Messages:
                 self._print_if_new(each)
 
     def _print_if_new(self, new: Message) -> None:
-        # What a program prints itself, such as a traceback, may have a line twice.
+        # Print a repeated note again: the program's own output, such as a traceback, may contain
+        # the same line twice.
         if new not in self._shown or new in self._printed_notes:
             terminal.paragraphs(_format(new))
             self._shown.add(new)

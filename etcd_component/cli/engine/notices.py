@@ -21,8 +21,9 @@ class Notices:
     def separate(self, step: RunningStep) -> tuple[list[str], list[str]]:
         """Return the step's own lines without progress, and the notices that are new.
 
-        Whatever follows the agent's proof is a notice. Text before the agent's first line looks
-        like the agent's own, so it is recognised only when the machine repeats it.
+        The agent's last line is its proof that it has run, so whatever follows that line is a
+        notice. Text before the agent's first line looks like the agent's own, so it is recognised
+        only when the machine repeats it.
         """
         before, after = (
             replace(step, output=[*part]).sentences
@@ -37,7 +38,8 @@ class Notices:
 
         own = [line for line in before if _without_numbers(line) not in self._forms]
         own = transcript.without_progress(own)
-        # The last line is the agent's conclusion, which two steps may have in common.
+        # Drop leading lines that were already shown for this machine. Always keep the last line: it
+        # is the agent's conclusion, which two steps may have in common.
         while len(own) > 1 and own[0] in shown:
             del own[0]
         while len(own) > 1 and own[0] == own[1]:  # Each stage of PAM may print the same text.

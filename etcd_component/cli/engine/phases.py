@@ -77,13 +77,15 @@ class Phases:
             # This step prints a line for each user, so its length says nothing. It deletes users
             # only when it prunes, or after a restore.
             return step.is_creation and not (result.remove or self._is_restore)
-        # When these run again, they may start a stopped member or change root's password.
+        # When the steps `member` and `access` run again, they may start a stopped member or change
+        # root's password, so their lines are shown.
         return is_brief and (step.is_creation or step.kind not in {"member", "access"})
 
 
 def _phase(step: RunningStep) -> _Phase | None:
     if step.is_deletion:
-        # The step of a user named `db-1-guard` has a name like a member's.
+        # Check the parent too: the step for an etcd user named `db-1-guard` is named like a
+        # member's step.
         is_of_member = resource_types.is_within(step.urn, resource_types.INSTANCE)
         return _DELETION_PHASES.get(step.kind) if is_of_member else None
     phase = _PHASES.get(step.kind)

@@ -1,4 +1,4 @@
-"""The process of a `pulumi` command that must not be cut short."""
+"""Runs `pulumi` so that neither a signal nor a broken pipe kills it in the middle of a step."""
 
 import io
 import os
@@ -27,7 +27,7 @@ _STDERR: Final = 2
 
 @dataclass(frozen=True, slots=True)
 class PulumiExit:
-    """The way Pulumi has ended. It may succeed although it was interrupted."""
+    """How `pulumi` has exited. Its status may be 0 although it was interrupted."""
 
     status: int
     was_interrupted: bool = False
@@ -69,7 +69,8 @@ def run_with_events(
     words = [*words, "--json", "--color", "never", "--non-interactive"]
     variables = {
         "PULUMI_ENABLE_STREAMING_JSON_PREVIEW": "true",
-        # It stands for `--yes`, which Pulumi refuses in the preview of a destroy.
+        # Turn this variable off: it acts like `--yes`, which Pulumi refuses in the preview of a
+        # destroy.
         "PULUMI_SKIP_CONFIRMATIONS": "false",
         handlers.STEPS_VARIABLE: "1",
         **request.environment(),
@@ -99,7 +100,8 @@ def _run(
 def _start(
     words: Sequence[str], output: int | None, errors: int | None, **variables: str
 ) -> subprocess.Popen[str]:
-    # Otherwise Pulumi's Python connects to its own engine through an HTTP proxy.
+    # Add 127.0.0.1 to no_proxy. Otherwise the Python program would connect to Pulumi's engine
+    # through an HTTP proxy.
     direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or "localhost"
     variables["no_proxy"] = direct if direct == "*" else f"{direct},127.0.0.1"
     try:

@@ -30,7 +30,11 @@ _UNSENT: Final = " hostLogFailed="
 
 
 class ProgressReport:
-    """A preview begins with its action. An update prints its phases, and then the outcome."""
+    """The output for one run of Pulumi, built from its events.
+
+    A preview begins with a summary of what the update will do. An update prints its phases, and
+    then the outcome.
+    """
 
     def __init__(
         self,

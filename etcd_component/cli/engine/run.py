@@ -31,9 +31,10 @@ _NEUTRAL: Final = {
     "up": _SHARED | {"continue-on-error"},
     "destroy": _SHARED | {"continue-on-error"},
 }
-"""Pulumi's options that work with our display.
+"""The options of Pulumi that work with our display, by command.
 
-They ask for no other output, question or configuration.
+With any other option, Pulumi keeps its own display, because the option may change the output, the
+questions or the configuration.
 """
 _AS_VARIABLES: Final = frozenset(
     {"debug", "diff", "json", "output", "preview-only", "skip-preview", "strict", "yes"}
@@ -90,7 +91,8 @@ def _run_with_pulumi_display(
     words = [command, "--stack", stack, *chosen, *options]
     if command == "preview" or _is_interactive() or {"--yes", "-y", "--skip-preview"} & {*words}:
         return process.run_in_terminal(words).status
-    # Pulumi is likely to refuse this, and to advise its own flags.
+    # Without a terminal and without --yes, Pulumi is likely to refuse, and to advise flags that
+    # `etcd-cluster` lacks. So reword its errors.
     ended = process.run_in_terminal(
         words, lambda line: terminal.say(flag_advice.reword(line, stack))
     )
@@ -179,7 +181,8 @@ def _run_with_report(
         return run(command, *options, is_preview=True).status
     if not flags.get("skip_preview"):
         if not (is_confirmed or _is_interactive()):
-            # Pulumi refuses this, with an exit status that depends on its version.
+            # Nobody can confirm the change. Let Pulumi refuse it, so that the exit status is
+            # Pulumi's own, which depends on its version.
             return run(command, *options, is_preview=False).status
         shared = (word for word in options if word.partition("=")[0] != "--continue-on-error")
         previewed = None if is_confirmed else _preview_basis(stack, before())

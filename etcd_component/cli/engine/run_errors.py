@@ -41,7 +41,11 @@ class RunErrors:
         self._lacks_plugin = False
 
     def read_error(self, line: str) -> None:
-        """Print a line of Pulumi's standard error, or hold it if it only follows another error."""
+        """Print a line of Pulumi's standard error.
+
+        A generic line such as "update failed" is held instead, and shown only if no other error is
+        recorded.
+        """
         if _CONSEQUENCE.fullmatch(line):
             self._errors.append(line)
         else:

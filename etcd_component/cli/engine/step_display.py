@@ -97,7 +97,7 @@ class StepDisplay:
 
 def _show(lines: list[str]) -> None:
     if lines:
-        terminal.show(*lines)  # A line break would spoil a command that a node has printed.
+        terminal.show(*lines)  # Do not wrap: a line may hold a command to copy.
 
 
 def _new_output(metadata: Mapping[str, Any]) -> str:

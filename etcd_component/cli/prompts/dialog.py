@@ -1,4 +1,4 @@
-"""The questions of `init`, and whether there is a person to answer them."""
+"""Questions on the terminal, mostly those of `init`, and whether a person can answer them."""
 
 import getpass
 import os
@@ -17,7 +17,10 @@ _LAUNCHER = re.compile(
     r"|-?(\S*/)?(a|ba|da|k|z|fi)?sh( -\S+)*( -[a-z]*c (?!.*\bstack (init|select)\b).*)?",
     re.DOTALL,
 )
-"""The command line of a program that only starts what was typed, or of a shell without a file."""
+"""The command line of a parent process that is not a script.
+
+That is a wrapper such as `sudo` or `uv`, or a shell that runs no script file.
+"""
 
 
 def has_person() -> bool:
@@ -32,7 +35,8 @@ def _is_in_script() -> bool:
     written for releases up to 0.4 expect no question, and continue with `pulumi stack init`, which
     fails if the stack exists.
     """
-    # An interactive shell gives each command a process group of its own, in the foreground.
+    # An interactive shell gives each command a process group of its own, in the foreground. So a
+    # command outside the foreground group counts as part of a script.
     with ignoring(OSError):
         if os.tcgetpgrp(0) != os.getpgrp():
             return True

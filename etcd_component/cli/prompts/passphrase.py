@@ -1,4 +1,4 @@
-"""The stack's passphrase, for the `pulumi` commands that `init` runs."""
+"""The stack's passphrase, for the `pulumi` commands of `init`, `preview`, `up` and `destroy`."""
 
 import contextlib
 import os

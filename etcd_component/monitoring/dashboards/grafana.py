@@ -171,7 +171,8 @@ def _panel(panel: Panel, matchers: str) -> dict[str, Any]:
                 "datasource": _SOURCE,
                 "expr": query.select(matchers),
                 "legendFormat": query.legend,
-                # The last value of a range would outlive its series, such as a resolved alert.
+                # Use an instant query. The last value of a range query would still be shown after
+                # its series has ended, as for a resolved alert.
                 **(
                     {"instant": True, "range": False}
                     if table or panel.kind is PanelKind.STAT

@@ -34,7 +34,7 @@ class PanelKind(Enum):
 
     GRAPH = "graph"
     STAT = "stat"
-    """The current value on its colour."""
+    """The current value, on a background in the colour of its range."""
     TIMELINE = "timeline"
     """A band for each series, coloured by value."""
     TABLE = "table"
@@ -66,7 +66,7 @@ class PanelUnit(Enum):
 
 
 class Needs(StrEnum):
-    """What a panel requires, and the text it shows instead of data without it."""
+    """A precondition for a panel's data. The value is the text shown if there is no data."""
 
     PEERS = "a single member has no peers"
     EXPORTER = "no node metrics: set etcd_exporter_port"

@@ -18,7 +18,10 @@ from etcd_component.ssh.trust import handshake
 
 _SECONDS = 15
 PAUSE_AFTER_DENIAL = 6.0
-"""sshd blocks a client whose logins fail more often than every 5 s (PerSourcePenalties)."""
+"""The seconds between attempts after a refused login.
+
+sshd blocks a client whose logins fail more often than every 5 s (PerSourcePenalties).
+"""
 RUNS_CLOUD_INIT = "-e /run/cloud-init/status.json -a ! -e /run/cloud-init/result.json"
 """The arguments of `test` for a machine that cloud-init is still setting up."""
 

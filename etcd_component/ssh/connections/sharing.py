@@ -38,7 +38,7 @@ _PROXY_SECONDS: Final = 15
 _GRACE_SECONDS: Final = 3
 """Extra time for a direct login, because the forced command of a cloud image sleeps for 10 s."""
 _BASTION_SECONDS: Final = 5
-"""How long a login waits for another one to open their bastion's shared connection."""
+"""How long a login waits for the first login through the same bastion or proxy."""
 _POLL_SECONDS: Final = 0.01
 _LEFTOVER_SECONDS: Final = 3600
 """The age after which no run needs its lock or its working directory any more."""
@@ -53,7 +53,7 @@ class _Result:
     ended: float = 0
     dial_seconds: int = 0
     hops: str = ""
-    """The `ControlPath` of the hops."""
+    """The `ControlPath` pattern for the sockets of the connections to bastions and jump hosts."""
 
 
 @launcher.using_own_directory()
@@ -176,7 +176,8 @@ def _is_open(path: str) -> bool:
 
 def _run(login: Login, argv: Sequence[str], seconds: float) -> tuple[int, str, str]:
     """Return the launcher's status and both streams. Raises TimeoutExpired."""
-    # In a session of its own, so that the end of one command does not end the shared proxy.
+    # Start the launcher in a session of its own, so that the end of one command does not end the
+    # shared proxy.
     with children.start(
         argv,
         label=children.ssh_label(login, "login"),
@@ -199,7 +200,10 @@ def _run(login: Login, argv: Sequence[str], seconds: float) -> tuple[int, str, s
 
 @contextlib.contextmanager
 def _after_first(proxy: str) -> Iterator[None]:
-    """Let the first login through a proxy go ahead, and the others follow it together."""
+    """Let the first login through a proxy run alone, and the others together after it.
+
+    The later logins can then share the first one's connection to the bastion.
+    """
     if not proxy:
         yield
         return

@@ -17,7 +17,10 @@ from etcd_component.text.input_text import decode, repair_pasted_file, trim
 _HARDWARE_IDENTITIES = ("id_ed25519_sk", "id_ecdsa_sk")
 
 _MAX_AUTH_TRIES = 6
-"""sshd's default. The command provider offers all keys of an agent, in the agent's order."""
+"""The number of keys that sshd lets a client try, by default.
+
+The command provider offers an agent's keys in the agent's order, so it never reaches a later key.
+"""
 
 SET_KEY_FROM_FILE = either(
     Text("set it from the file: {pulumi:config set --secret etcd:sshPrivateKey < KEY}"),
@@ -57,7 +60,8 @@ def named_keys(
             raise _hardware_error(key.name)
         return [key]
     in_agent = _find_in_agent(text, file, agent_socket)
-    # The stack has one passphrase, which may be that of another key.
+    # The stack has only one passphrase, which may belong to another key. So if the agent could
+    # stand in, use the passphrase only if it unlocks this key.
     if not is_encrypted or (passphrase and (not in_agent or client.unlocks(passphrase, text))):
         return [key, in_agent] if key.certificate and in_agent else [key]
     if in_agent:

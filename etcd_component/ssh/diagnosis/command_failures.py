@@ -14,7 +14,7 @@ from etcd_component.ssh.settings import route
 from etcd_component.ssh.sudo import sudoers
 
 _COMMAND_NOT_FOUND = 127
-"""Exit status of a shell."""
+"""The exit status of a shell that cannot find a command."""
 _OWN_ERROR = re.compile(r"etcd-node: |^sh: .*python3.*not found", re.MULTILINE)
 """The start of the agent's error, or of its shell's. The login may print more lines after it."""
 

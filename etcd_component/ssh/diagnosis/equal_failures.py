@@ -1,7 +1,8 @@
 """One message for a failure that several machines share, such as a missing password for sudo.
 
 Two messages have the same cause if they were made from the same template, with the same values
-except the machine. So pass an address as a value of a `Text`; with an f-string they stay apart.
+except the machine. So pass an address as a value of a `Text`. Messages that get it from an f-string
+are not merged.
 """
 
 import re
@@ -18,7 +19,7 @@ class MachineFailure(NamedTuple):
 
     name: str
     host: str
-    """The address that `words` may have among its values."""
+    """The machine's address. It is ignored when the messages in `words` are compared."""
     words: str
 
 

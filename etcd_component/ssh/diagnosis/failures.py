@@ -160,7 +160,8 @@ def _diagnose_builtin(login: Login, log: str) -> Failure | None:
     if offer := _ONLY_RSA.search(log):
         problem = f"the built-in SSH client supports none of its host keys ({offer[1]})"
         return failure(problem, by_hand(Action.OTHER, USE_OPENSSH))
-    # Only the connection to the bastion is made from here.
+    # With a bastion, this machine connects directly only to the bastion, so a connection error is
+    # the bastion's.
     if login.bastion and not _THROTTLED.search(log) and (silence := _find_connection_error(log)):
         words = (
             f"start the bastion {login.bastion.host} if it is off; otherwise check its address and"
@@ -253,7 +254,8 @@ def silent_proxy_failure(login: Login, said: str) -> Failure:
 
 def _diagnose_launcher(login: Login, ended: LauncherLog) -> Failure | None:
     if ended.is_not_forwarded and PROHIBITED in ended.before:
-        # Each hop after the one that forbids it has lost its tunnel, and so has the machine.
+        # Every hop behind the forbidding one logs a closed tunnel, and so does the machine. Count
+        # those lines back from the end of the route to find the forbidding hop.
         hops = route.hops(login)[::-1][max(ended.closed_tunnels - 1, 0) :]
         hop = f"the bastion {hops[0].host}" if hops else "the bastion"
         return forwarding_forbidden(hop, login.host, ended.port)

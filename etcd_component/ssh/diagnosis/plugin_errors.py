@@ -118,7 +118,7 @@ def _explain_forwarding(error: str, address: str, port: int) -> str:
 def _explain_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> str:
     if not (ended := launcher_log.read(log)):
         return ""  # The launcher's other errors explain themselves.
-    # The launchers of earlier releases do not notice a full disk.
+    # Check for a full local disk here, because the launchers of earlier releases do not report it.
     launcher.require_own_directory()
     address = address or ended.host
     login = Login(ended.host, ended.port, ended.user, transport=Transport.OPENSSH)

@@ -30,7 +30,10 @@ SYSTEM_FILE = Path("/etc/ssh/ssh_config")
 GLOBAL_KNOWN_HOSTS = (Path("/etc/ssh/ssh_known_hosts"), Path("/etc/ssh/ssh_known_hosts2"))
 
 _UNSET = "unset"
-"""A placeholder default for some keywords, as `ssh -G` prints defaults like configured values."""
+"""The default that we give some keywords, to detect that they are not configured.
+
+`ssh -G` prints its own defaults like configured values.
+"""
 
 _RELEVANT = frozenset(
     {
@@ -55,7 +58,7 @@ _RELEVANT = frozenset(
 """Keywords that affect the values used here."""
 
 _MAX_INCLUDE_DEPTH = 16
-"""The limit of `ssh`."""
+"""The deepest nesting of `Include` that `ssh` accepts."""
 
 _OTHER_TRUST = ("KnownHostsCommand", "VerifyHostKeyDNS")
 _NO_FILE = (_UNSET, "none")

@@ -74,7 +74,7 @@ class LoginSettings:
     init_command: str = ""
     """The command that asks for unknown host keys, if the project has one."""
     transport: Transport = Transport.BUILTIN
-    """The SSH client. With OPENSSH, key files are paths as in a `Login`, and no key is text."""
+    """The SSH client. With OPENSSH, keys are only named by their paths, and never given as text."""
 
     @property
     def uses_openssh(self) -> bool:

@@ -13,8 +13,8 @@ from etcd_component.ssh.workstation import paths
 def omit_configured(login: Login) -> Login:
     """Return the login without the user, port and bastion that `ssh` would choose anyway.
 
-    An omitted user may be a different one for a colleague, so a login as root then gets sudo. A key
-    file in the project or in the home directory gets a portable path.
+    If the user root is omitted, the login gets sudo, because a colleague's configuration may name
+    another user. A key file in the project or in the home directory gets a portable path.
     """
     try:
         own = config.own_config(replace(login, user=OWN_USER, port=OWN_PORT))

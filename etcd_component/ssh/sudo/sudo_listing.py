@@ -81,7 +81,8 @@ def _find_logging_override(listing: str, paths: tuple[str, ...], stream: str) ->
     by_default = by_tag = None
     for kind, names, settings in _BOUND.findall(listing):
         is_on, items = _is_on(_SETTINGS[stream], settings), names.split(", ")
-        # A later line may undo an exemption for root, and the listing does not show their order.
+        # For `Defaults>root`, count only a setting that turns logging on. A later line may undo one
+        # that turns it off, and the listing does not show their order.
         if kind == ">" and is_on and _ROOT.intersection(items):
             by_default = True
         elif kind == "!" and is_on is not None and any(_matches(each, paths) for each in items):

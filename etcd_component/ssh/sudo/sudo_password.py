@@ -11,7 +11,10 @@ from etcd_component.ssh.workstation import processes
 ASKPASS: Final = "ETCD_SUDO_ASKPASS"
 """The variable that names the program which prints the password."""
 RUN: Final = "ETCD_SUDO_RUN"
-"""The variable with a process ID. The launcher remembers a refused password while that runs."""
+"""The variable with the process ID that identifies a run.
+
+The launcher remembers a refused password as long as that process lives.
+"""
 SECONDS: Final = 60
 """Extra time for a command: 30 s for the askpass program, and the rest for sudo."""
 
@@ -53,6 +56,9 @@ def as_recorded(login: Login, launcher: str) -> Login:
 
 
 def distinct_logins(logins: Iterable[Login]) -> list[Login]:
-    """Return each login once. It gives no password if any of its steps cannot give one."""
+    """Return the logins without duplicates.
+
+    If any copy of a login cannot give a password to sudo, that copy is the one kept.
+    """
     ordered = sorted(logins, key=lambda each: each.sudo_attempt is not SudoAttempt.NONE)
     return [*dict.fromkeys(ordered)]

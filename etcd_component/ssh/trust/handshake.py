@@ -22,7 +22,7 @@ from etcd_component.ssh.workstation import paths
 
 _DIAL_SECONDS: Final = 5
 _SECONDS: Final = 40
-"""The launcher gives a proxy 15 s more than a direct connection."""
+"""The timeout of a handshake. It allows for the 15 s that the launcher adds for a proxy."""
 _OPTIONS: Final = ("-oPreferredAuthentications=none", "-oUpdateHostKeys=no")
 _PRESENTED: Final = re.compile(
     r"^debug1: Server host (?:key|certificate): (\S+?)(?:-cert-v01@openssh\.com)? (SHA256:[\w+/]+)"

@@ -10,9 +10,9 @@ class History:
     """What the state knows of a machine."""
 
     is_complete: bool = False
-    """False if the state may hold a pinned host key that cannot be read.
+    """Whether the state could be read well enough to know of any pinned host key.
 
-    Trust on first use is then disabled, because it could accept a key other than the pinned one.
+    If not, trust on first use is disabled, because it could accept a key other than the pinned one.
     """
     is_new: bool = False
     """Whether the update installs the machine from scratch, so that it may still be booting."""

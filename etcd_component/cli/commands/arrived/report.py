@@ -96,7 +96,8 @@ def _find_old_etcd_problems(
         for store in stores
         if any(scope.prefix.startswith(question.only) for scope in store.scopes)
     }
-    # With --scope, an unrelated etcd on these machines need not be readable.
+    # With --scope, only the clusters that hold those scopes must be readable, so that an unrelated
+    # etcd on these machines is no obstacle.
     if problems := report_failed_reads(
         [each for each in stores if each.cluster_id in holders] or stores
     ):
@@ -154,7 +155,7 @@ def _moves(
 def _has_user(access: UsersAndRoles, prefix: str) -> bool:
     """Return whether a declared user may read and write all keys under the prefix.
 
-    The role root does not count, because the users of the timers have it.
+    The role root does not count, because the users of this package's own timers have that role.
     """
     first = prefix.encode(errors="surrogateescape")
     spans = (

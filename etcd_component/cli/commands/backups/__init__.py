@@ -1,7 +1,7 @@
-"""The commands `backups`, `backup` and `backup-verify`: the backups of a stack's clusters.
+"""The commands `backups`, `backup`, `backup-verify` and `backup-key`.
 
-Targets and nodes are those of the inventory, if there is one, so that backups are found without
-the cluster and its state. The agent of this package is sent along with each command.
+Targets and nodes come from the inventory, if there is one, so that backups are found without the
+cluster and its state. Each call runs this package's agent, whichever agent is installed.
 """
 
 import json
@@ -271,9 +271,9 @@ def _read(
 def _list_files_through_voter(
     cluster: Cluster, arguments: Mapping[str, Any]
 ) -> tuple[str, dict[str, int]]:
-    """List a target from the first voter that can; return its name and the files.
+    """List a target from the first voter that can read it; return its name and the files.
 
-    The voter's node may be a new one.
+    The call needs no claim, so it also works on a new machine where nothing is installed yet.
     """
     answer = calls.first_answer(
         map(Agent.from_instance, cluster.voters),

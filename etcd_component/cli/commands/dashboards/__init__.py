@@ -1,6 +1,7 @@
 """The command `dashboards`: opens the monitor's dashboards to a browser on this machine.
 
-The monitor is reached through SSH with the recorded login, so that it need not listen for others.
+The monitor is reached through SSH with the recorded login, so it need not listen on an address that
+other machines can reach.
 """
 
 import contextlib

@@ -1,4 +1,4 @@
-"""vmui in front of a VictoriaMetrics that is built without it, such as Debian's."""
+"""A local web server that adds vmui to a VictoriaMetrics built without it, such as Debian's."""
 
 import functools
 import shutil

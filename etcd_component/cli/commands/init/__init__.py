@@ -28,7 +28,7 @@ from etcd_component.state import backend
 
 @dataclass(frozen=True, slots=True)
 class _Answers:
-    """The flags that answer questions, with absolute paths."""
+    """The flags that answer the questions of `init` in advance. Paths are absolute."""
 
     place: str | None
     passphrase_file: Path | None

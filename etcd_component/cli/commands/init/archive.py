@@ -52,7 +52,7 @@ def require_reachable(clusters: Sequence[Cluster], file: str) -> None:
 
     `file` is the file with the settings, which the error message names.
     """
-    # An adoption copies the programs that run on the nodes.
+    # Skip an adoption: it downloads nothing, but copies the programs that run on the nodes.
     checks = [
         (cluster, instance)
         for cluster in clusters

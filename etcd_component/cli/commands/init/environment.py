@@ -33,7 +33,7 @@ def install() -> None:
     if not virtualenv.has_packages(FOLDER, "pip"):
         _create(uses_uv=uses_uv)
     if uses_uv:
-        # Pulumi asks pip which plugins the program needs.
+        # Install pip too, because Pulumi asks pip which plugins the program needs.
         _run("uv", "pip", "install", "--python", _PYTHON, "pip", "-r", str(_REQUIREMENTS))
     else:
         _run(_PYTHON, "-m", "pip", "install", "--quiet", "-r", str(_REQUIREMENTS))

@@ -177,7 +177,7 @@ class Blueprint:
         if self.ssh_key:
             forms = self.ssh_key, os.path.relpath(self.ssh_key, self.folder.resolve())
             key = next((each for each in forms if self._has(self.file_of_nodes, each)), key)
-        # A program that reads an inventory has `EtcdCluster` too.
+        # An untyped program also contains `EtcdCluster`, so that name cannot show that it is typed.
         typed_name = "EtcdCluster" if self.is_typed else "EtcdClusterArgs"
         expected = [
             *(("--node", self.file_of_nodes, node) for node in self.nodes or ()),
@@ -210,9 +210,10 @@ class Blueprint:
         return f"add this line {place}, in place of any other {name}:\n    {line}"
 
     def _has(self, file: str, value: str, *, is_name: bool = False) -> bool:
-        # Python doubles the backslash in the login of a domain.
+        # A domain login such as DOMAIN\user has a doubled backslash in Python source, so undo that.
         text = init_project.read(self.folder / file).replace("\\\\", "\\")
-        # The name of a user is often a directory in the path of a key, too.
+        # A user's name often also occurs as a directory in a key's path, which must not count as a
+        # match.
         longer = r"[\w./-]" if is_name else r"[\w.-]"
         return bool(re.search(rf"(?i)(?<!{longer}){re.escape(value)}(?!{longer})", text))
 

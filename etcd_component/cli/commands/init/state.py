@@ -100,7 +100,8 @@ def _has_own_stack(
                 " no cluster, delete the lines that begin with `encrypt` in its stack file"
             )
         return False
-    # Pulumi Cloud leaves no trace in a stack file, so there the user's selection is the evidence.
+    # Pulumi Cloud writes no salt or key into the stack file. There a stack counts as this project's
+    # if the user has selected it.
     if was_created or (
         found["current"] and (project.is_cloud(url) or not found.get("resourceCount"))
     ):
@@ -153,7 +154,7 @@ def _backend_from_login() -> str:
     Read the credentials file, because `pulumi whoami` would begin a login if there is none.
     """
     try:
-        # Pulumi ignores HOME.
+        # Pulumi takes the home directory from /etc/passwd, not from HOME.
         home = Path(os.environ.get("PULUMI_HOME") or f"{pwd.getpwuid(os.getuid()).pw_dir}/.pulumi")
         return str(json.loads((home / "credentials.json").read_bytes())["current"])
     except (OSError, ValueError, KeyError, TypeError):

@@ -130,7 +130,7 @@ def report(
     for answer in answers:
         for found in answer.running:
             if found.member and found not in replaced:
-                # Two names may lead to one machine.
+                # Key by member ID, because two host names may lead to the same machine.
                 clusters[found.cluster_id].setdefault(found.member_id, (answer.node.address, found))
     texts = {each.name: inventory_text.new_group(each, login) for each in proposals}
     for by_id in sorted(clusters.values(), key=_may_be_renamed):

@@ -86,7 +86,7 @@ def _arrived_command(proposal: Proposal, *, is_alone: bool, has_login: bool) -> 
     if not is_alone:
         for client in proposal.vars.get("etcd_clients", {}).values():
             words += ["--scope", client["prefix"]]
-    # Only the user knows whether a scope without a running member is out of use.
+    # Omit scopes without a running member: only the user knows whether they are still in use.
     for scope in (each for each in proposal.scopes if each.servers):
         # Without a stored list of members, a count would miss a Patroni that is stopped.
         count = len(scope.known) if scope.roster else "NUMBER"

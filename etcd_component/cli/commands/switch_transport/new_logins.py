@@ -27,7 +27,10 @@ class NewLogins:
     wanted: Transport
     configuration: Configuration | None = None
     settings: LoginSettings | None = None
-    """The inventory's settings."""
+    """The stack's SSH settings.
+
+    Set only for a switch to the built-in transport with an inventory.
+    """
     user: str = ""
     key_file: str = ""
 
