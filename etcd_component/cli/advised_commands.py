@@ -1,4 +1,7 @@
-"""Commands that messages advise. They repeat the stack and `-K` of the running command."""
+"""Command lines that messages tell the user to run.
+
+Each repeats the stack's name and the flag `-K` with which the running command was started.
+"""
 
 import contextlib
 import shlex
@@ -37,5 +40,8 @@ def line(name: str, *words: str) -> str:
 
 
 def render_node_output(output: str) -> str:
-    """Return the output of the agent or a launcher, with its commands as the user types them."""
+    """Return the output of the agent or of the `ssh` wrapper script, for display.
+
+    The commands that the output advises are rewritten as the user would type them.
+    """
     return typed_arguments().render(node_output.mark_commands(output))

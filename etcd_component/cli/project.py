@@ -71,9 +71,10 @@ def is_cloud(url: str) -> bool:
 
 
 def selected_namesake(stack: str) -> str:
-    """Return the selected stack if it is `stack` in another than the default organization.
+    """Return the selected stack's name if it is ORG/`stack` for a non-default organization.
 
-    Return an empty string otherwise, or if `stack` names an organization.
+    The bare name `stack` then means another stack than the selected one. Return an empty string
+    otherwise, or if `stack` names an organization.
     """
     if "/" not in stack and is_cloud(backend_url()):
         with ignoring(ReportedError):
@@ -118,7 +119,7 @@ def selected_stack() -> str:
 
 
 def unreadable_state_error(error: backend.PulumiError) -> ReportedError:
-    """Return the error for a state that the backend or its secrets provider does not hand out."""
+    """Return the error for a state that cannot be fetched from the backend or decrypted."""
     return ReportedError(
         f"cannot read the state: {error.reason}\n"
         "etcd runs without the state. To see its health, run `etcd-node status` as root on a node."

@@ -100,10 +100,10 @@ class Stack:
 
     @property
     def terms(self) -> Terms:
-        """The terms in which messages name settings.
+        """The wording with which messages name settings.
 
-        They are a program's arguments if all clusters were declared that way, and else the
-        inventory's keys.
+        Messages name a Python program's arguments if all clusters were declared in Python, and
+        otherwise the inventory's keys.
         """
         found = {each.terms for each in self.previous.clusters.values()}
         return Terms.ARGUMENTS if found == {Terms.ARGUMENTS} else Terms.INVENTORY
@@ -112,7 +112,8 @@ class Stack:
     def _reads_settings(self) -> bool:
         """Whether the stack's program reads an inventory and the `etcd:` settings.
 
-        If it does not, unknown `etcd:` keys are no error, because a typed program may have its own.
+        If not, unknown `etcd:` keys are no error, because a program that declares its clusters in
+        Python may use such keys for its own purposes.
         """
         texts = (self.values.get(f"{NAMESPACE}:{key}") for key in ("inventory", "inventoryFile"))
         if any(text not in (None, "", "{}") for text in texts):
@@ -147,7 +148,10 @@ class Stack:
         return replace(configuration, clusters=tuple(completed))
 
     def declared_logins(self) -> tuple[LoginSettings, list[Login], list[Login]]:
-        """Return the SSH settings, the nodes' logins and other servers' logins, without keys."""
+        """Return the SSH settings, the nodes' logins, and the logins on the clients' machines.
+
+        The logins have no keys. A login that a node has too is not repeated in the last list.
+        """
         declared = load(self._get, os.environ, previous=self.previous, offline=True)
         diagnostics = Diagnostics()
         settings = parse_settings(self._get, os.environ, diagnostics)

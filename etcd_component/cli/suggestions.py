@@ -38,7 +38,7 @@ _SYNONYMS: Final = {
     "help": "docs man manual",
     "--version": "version -v",
 }
-"""What other tools call a command."""
+"""The names that other tools have for each of our commands, separated by spaces."""
 _FLAGS: Final = {"-y": "--yes", "--force": "--yes", "--format": "--json", "--host": "--node"}
 
 

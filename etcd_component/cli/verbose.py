@@ -1,7 +1,8 @@
 """The log of one command, on standard error for `-v` and in the file of ETCD_CLUSTER_LOG.
 
-Pulumi stores what a program prints, so the program appends its log lines to a temporary file
-instead, which the command follows. Unlike a pipe, a file cannot block an update.
+Pulumi stores whatever a Pulumi program prints. To keep log lines out of that record, the program
+appends them to a temporary file, which the command follows like `tail -f`. Unlike a full pipe, a
+file cannot block an update.
 """
 
 import contextlib
@@ -45,7 +46,10 @@ def _warn(text: str) -> None:
 
 @contextlib.contextmanager
 def _relay() -> Iterator[handlers.Writer]:
-    """Print the program's lines as they come; yield a writer that keeps ours in order with them."""
+    """Print the Pulumi program's log lines as they come; yield a writer for our own lines.
+
+    The writer first prints the program's pending lines, so that all lines stay in order.
+    """
     lock, ended, unfinished = threading.Lock(), threading.Event(), b""
 
     def show(*own: str) -> None:

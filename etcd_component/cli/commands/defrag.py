@@ -264,7 +264,10 @@ class _Sweep:
         )
 
     def _refuse_if_handed_back(self, member: DesiredMember) -> None:
-        """Raise ReportedError if an adopted member runs on a node that has no agent any more."""
+        """Raise ReportedError if an adopted member's node has no agent any more.
+
+        The member is then being handed back to the tool that managed it before the adoption.
+        """
         if not (member.is_adopted and member.files):
             return
         login = self._stack.login(member.files.login)

@@ -1,8 +1,8 @@
 """The commands `removal` and `destroy`: a `pulumi destroy` that works without some machines.
 
-Pulumi fails if it cannot log in to uninstall, but makes no connection for a Command without
-`delete`. So `delete` is removed in the state from the Commands of unreachable machines, and
-restored afterwards.
+Pulumi fails if it cannot log in to uninstall, but makes no connection for a Command resource
+without the input `delete`. So `destroy` edits the state: it removes `delete` from the Commands of
+unreachable machines, and puts that input back afterwards.
 """
 
 import sys
@@ -62,7 +62,8 @@ def removal(stack: str) -> None:
 def _erased_member_warnings(previous: StackRecord) -> Iterator[str]:
     """Yield a warning for each cluster whose members an earlier destroy has erased.
 
-    The warning names the recovery, which may have to begin before this destroy.
+    The warning says how to recover the cluster, because the user may have to begin that recovery
+    before destroying the rest.
     """
     for record in previous.clusters.values():
         if text := erased_members.warning(record, shares_stack=len(previous.clusters) > 1):
@@ -134,7 +135,11 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
 
 
 def _read_uninstalls(exported: Mapping[str, Any]) -> list[Uninstall]:
-    """Return the uninstalls. Raises WorkstationError if the launcher could not run them."""
+    """Return the commands in the state that a destroy runs on the machines.
+
+    Raises WorkstationError if they use OpenSSH, and the directory that the wrapper script around
+    `ssh` needs on this machine is unusable.
+    """
     uninstalls = editing.list_uninstalls(exported["deployment"])
     if any(each.login.uses_openssh for each in uninstalls):
         launcher.require_own_directory()
@@ -204,8 +209,8 @@ def _destroy(
     question: str,
     flags: Mapping[str, bool],
 ) -> int:
-    # Skip all deletions of an unreachable machine, that of its guard too. A node that still has its
-    # guard would refuse the uninstall.
+    # Skip all deletions of an unreachable machine. One of them lifts the node's protection against
+    # an uninstall (its guard), and a node that is still protected would refuse the uninstall.
     editing.skip_uninstalls(stack, [each.urn for each in uninstalls if each.owner in skipped])
     began = time.monotonic()
     try:
@@ -215,8 +220,8 @@ def _destroy(
             editing.skip_uninstalls(stack, ())
     if status:
         tried = [each for each in uninstalls if each.owner not in skipped]
-        # Ignore a failure of this machine: the steps have already reported it, and an exception
-        # would hide the warnings about PostgreSQL that follow.
+        # Ignore a failure of the local machine: Pulumi's steps have already reported it, and an
+        # exception would hide the warnings about PostgreSQL that follow.
         with ignoring(WorkstationError):
             _report_lost_machines(stack, previous, tried, began)
     return status
@@ -244,7 +249,8 @@ def _report_lost_machines(
 ) -> None:
     """Name the machines that became unreachable during the destroy.
 
-    A destroy does not run the program, so nothing else explains the command plugin's error.
+    A destroy does not run the Pulumi program, so nothing else explains the connection error of
+    Pulumi's `command` provider.
     """
     machines = {(each.login.host, each.login.port): each.login for each in uninstalls}
     gone = for_each(lambda login: logins.has_gone_away(login, since), machines.values())
@@ -278,10 +284,11 @@ def _warnings(previous: StackRecord, reachable: Collection[str]) -> list[str]:
 
 
 def _describe_unrecorded_claims(previous: StackRecord) -> Iterator[str]:
-    """Yield an uninstall command for each machine that got the agent but has no recorded claim.
+    """Yield an uninstall command for each machine that has the agent but no recorded claim.
 
-    Pulumi may have missed the claim. The claim may also have been refused because of another
-    stack's member; with `--owner`, the command leaves such a member alone.
+    A claim is the file on a node that names the stack which owns the node. An interrupted update
+    may have written that file without Pulumi recording it. The node may also have refused the claim
+    because it has another stack's member; `--owner` makes the command leave such a member alone.
     """
     for name, instance in previous.instances.items():
         cluster = previous.cluster(instance.cluster)

@@ -16,7 +16,7 @@ from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 
 _MANIFEST = ".written.json"
-"""The file that lists the stack and its files, so that no other file is ever removed."""
+"""The file that records which stack wrote which files. Only those files are ever removed."""
 
 
 def run(stack: str, directory: Path, at: str | None, runbook_url: str | None) -> None:

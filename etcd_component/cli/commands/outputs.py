@@ -1,4 +1,7 @@
-"""The command `outputs`, and the documented outputs for a program that does not export them."""
+"""The command `outputs`, which prints a stack's outputs.
+
+The documented outputs are rebuilt from the state, because a user's own program may not export them.
+"""
 
 import json
 from collections.abc import Mapping

@@ -41,7 +41,10 @@ from etcd_component.text.words import NEW_ADDRESS
 SECONDS = 130
 """The timeout of `sudo -l`, which may have to ask a slow directory service such as LDAP."""
 _NO_OWNER = "none"
-"""A placeholder for the stack's owner before the first update. No node is claimed with it."""
+"""A placeholder for the stack's ID, which exists only after the first update.
+
+It is never written to a node as that node's owner.
+"""
 
 
 def run(stack: str, **flags: Any) -> int:
@@ -53,7 +56,8 @@ def run(stack: str, **flags: Any) -> int:
     configuration = source.configuration(for_update=True)
     declared = configuration or Configuration(tuple(source.recorded_clusters(advice)), ())
     update = plan_stack(source.previous, declared, time.time())
-    # Machines given with --node are not the stack's own, so there is no update to review.
+    # Machines given with --node are not the stack's own, so skip the checks that an update of the
+    # stack would have to pass.
     if configuration and not flags.get("nodes"):
         _review(update)
     members = [
@@ -125,9 +129,9 @@ def _sudo_warnings(login: Login) -> list[str]:
 
 
 def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
-    """Print whether files can be delivered to each client's server.
+    """Print whether each machine that runs a client of etcd can receive the client's files.
 
-    A failure is only a warning, because an update does not depend on those servers.
+    A failure is only a warning, because an update does not depend on those machines.
     """
     if configuration:
         servers = configuration.servers
@@ -182,7 +186,10 @@ def _inspect_if_adopting(plan: ClusterPlan) -> ClusterPlan:
 
 
 def _find_replaced_members(plan: ClusterPlan) -> list[InstanceRecord]:
-    """Return the leaving members if others join, since the new members must connect to them."""
+    """Return the members that leave in an update in which others join; else nothing.
+
+    The new members join first, so they must be able to connect to the leaving ones.
+    """
     return [plan.previous.instance(each.name) for each in plan.leaving] if plan.joining else []
 
 

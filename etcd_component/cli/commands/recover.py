@@ -122,8 +122,8 @@ def _is_running_since(pid: int, moment: float) -> bool:
 def _remove_pending_operations(stack: str, state: dict[str, Any]) -> None:
     """Remove the state's pending operations if all of them belong to this package.
 
-    These are safe to repeat. If any belongs to another resource, all are kept, because an import
-    would drop every one.
+    This package's operations are safe to repeat. If any operation belongs to another resource, the
+    state is left alone, because `pulumi stack import` would drop that operation too.
     """
     pending = state["deployment"].pop("pending_operations")
     resources = [operation["resource"] for operation in pending]

@@ -1,8 +1,9 @@
 """The command `relogin`: writes the current logins and the current launcher into the state.
 
-Pulumi removes resources with the login in the state, and `status` and `destroy` use that login too.
-An update replaces the login and the launcher only in the steps that it changes anyway; see
-`rerun_triggers`.
+The launcher is the shell script around `ssh` that runs a step (a command on a machine) with the
+transport openssh. Pulumi removes resources with the login in the state, and `status` and `destroy`
+use that login too. An update replaces the login and the launcher only in the steps that it changes
+anyway (see `rerun_triggers`), so the other steps need this command.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
@@ -103,7 +104,7 @@ def _write_logins(source: Stack, configuration: Configuration | None) -> None:
 def _server_login_lookup(
     configuration: Configuration | None, source: Stack
 ) -> Callable[[Login], Login]:
-    """Return a function that maps a server's recorded login to its current login.
+    """Return a function that maps the recorded login of a client's machine to the current one.
 
     The function returns the recorded login if there is no current one.
     """
@@ -119,7 +120,10 @@ def _usable_logins(servers: Iterable[Node]) -> list[Login]:
 
 
 def _require_own_key(login: Login, key: str | None) -> None:
-    """Refuse a new host key with which the commands of one machine would run on another."""
+    """Raise ReportedError if the new host key is known to belong to another machine.
+
+    Trusting that key would run this machine's commands on the other machine.
+    """
     if failed := _detect_other_machine(login, key):
         raise ReportedError(failed.problem + ", so no changes were made. Fix: " + failed.remedy)
 
@@ -139,7 +143,8 @@ def _trust_host_keys(source: Stack, fingerprints: Collection[str]) -> None:
     deployment, configuration = _editable_deployment(source), source.configuration()
     today = [node.login for node in configuration.nodes.values()] if configuration else []
     today += _usable_logins(configuration.servers) if configuration else []
-    # Ignore the obstacle that the last update has recorded: it may be this very change of host key.
+    # The last update may have recorded why it could not log in on a client's machine (`obstacle`).
+    # Try the login anyway, because the reason may be this very change of host key.
     servers = [replace(each.login, obstacle=()) for each in source.previous.servers]
     keys = trusted_keys(
         [*today, *map(source.login, (*_recorded_logins(source), *servers))], fingerprints

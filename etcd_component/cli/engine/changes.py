@@ -1,4 +1,4 @@
-"""The changed resources of a run, and their diffs. Pure."""
+"""Formats the changed resources of a run, and their diffs. Performs no I/O."""
 
 import difflib
 import json

@@ -1,4 +1,7 @@
-"""Explanations for steps that failed to connect. Under plain `pulumi`, a hook prints them."""
+"""Explanations for the commands of an update (its steps) that could not connect over SSH.
+
+Under plain `pulumi`, a resource hook prints these explanations instead.
+"""
 
 from collections.abc import Mapping
 from functools import cache, partial
@@ -42,7 +45,7 @@ def _read_record(stack: str) -> StackRecord:
 
 def _machine(previous: StackRecord, step: str) -> tuple[str, int]:
     """Return the address and the SSH port for a step of an instance, as far as they are known."""
-    # One name may begin with another, and the longer one sorts last.
+    # One instance's name may begin with another's. The reverse order tries the longer name first.
     for name, record in sorted(previous.instances.items(), reverse=True):
         if step.startswith(f"{name}-") and record.pinned_login:
             return record.address, record.pinned_login.port

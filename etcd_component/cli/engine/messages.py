@@ -1,4 +1,8 @@
-"""The rules for when the notes, warnings and summaries of a run are printed."""
+"""The rules for when the notes, warnings and summaries of a run are printed.
+
+A step is one command that the update runs on a machine. A task is something that the user has to do
+after the update.
+"""
 
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
@@ -39,7 +43,8 @@ class Messages:
     def before_step(self) -> None:
         """Print the held warnings that were not shown yet.
 
-        Steps may still follow a cluster's summary: removals, and the steps of other clusters.
+        The user can then still interrupt the update. Even a warning that comes with a cluster's
+        summary may precede steps: removals, and the steps of other clusters.
         """
         if not self._is_preview:
             for each in filter(_outlasts_update, self._messages):

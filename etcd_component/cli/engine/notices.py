@@ -1,4 +1,8 @@
-"""Text that a machine prints with every command, such as PAM's notice of an expiring password."""
+"""Filters the text that a machine prints with every command, so that it is shown only once.
+
+An example of such a notice is PAM's warning of an expiring password. A step is one command of an
+update, and usually runs the agent, `etcd-node`.
+"""
 
 import re
 from collections import defaultdict
@@ -16,14 +20,14 @@ class Notices:
         """Start with no line shown."""
         self._shown: defaultdict[str, set[str]] = defaultdict(set)
         self._forms: set[str] = set()
-        """The lines that have followed a proof on any machine, without their numbers."""
+        """The known notices, without their numbers: lines seen after the agent's last line."""
 
     def separate(self, step: RunningStep) -> tuple[list[str], list[str]]:
         """Return the step's own lines without progress, and the notices that are new.
 
-        The agent's last line is its proof that it has run, so whatever follows that line is a
-        notice. Text before the agent's first line looks like the agent's own, so it is recognised
-        only when the machine repeats it.
+        The agent ends with a line that proves that it has run, so whatever follows that line is a
+        notice. A notice before the agent's output looks like the agent's own text, so it is
+        recognised only when the machine repeats it.
         """
         before, after = (
             replace(step, output=[*part]).sentences
@@ -51,14 +55,15 @@ class Notices:
         self._shown[subject_of(step.urn)].update(lines)
 
     def _shown_for(self, subject: str) -> set[str]:
-        """Return the lines that were shown for a subject.
+        """Return the lines that were shown for a member, a cluster or the monitor.
 
-        For a cluster, include the lines of its members, because its steps run on one of them.
+        For a cluster, include the lines of its members, because the cluster's steps run on a
+        member.
         """
         own = re.compile(rf"{re.escape(subject)}(-\d+)?")
         return {line for name in self._shown if own.fullmatch(name) for line in self._shown[name]}
 
 
 def _without_numbers(line: str) -> str:
-    """Return what stays the same in a notice that has the time or a process ID."""
+    """Replace each number by 0, so that notices with different times or PIDs compare equal."""
     return re.sub(r"\d+", "0", line)

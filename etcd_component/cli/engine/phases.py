@@ -1,4 +1,7 @@
-"""The phases of an update. The heading of a phase replaces the lines of its routine steps."""
+"""Groups the steps of an update, which are commands on machines, into phases.
+
+For steps that did nothing unusual, only the heading of their phase is printed.
+"""
 
 from collections.abc import Sequence
 from typing import Final, NamedTuple
@@ -74,8 +77,9 @@ class Phases:
         if result.restarted or result.member == "joined":
             return False
         if step.kind == "declared":
-            # This step prints a line for each user, so its length says nothing. It deletes users
-            # only when it prunes, or after a restore.
+            # This step prints a line for each user, so many lines are no sign of anything unusual.
+            # Show the lines if it may have deleted users, which happens only when it prunes or
+            # after a restore.
             return step.is_creation and not (result.remove or self._is_restore)
         # When the steps `member` and `access` run again, they may start a stopped member or change
         # root's password, so their lines are shown.

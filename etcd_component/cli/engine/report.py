@@ -26,7 +26,10 @@ from etcd_component.text.words import join_words
 _FAILED_COMMAND: Final = re.compile(r'(.*?): running "(?:[^"\\]|\\.)*":\s*(.*)', re.DOTALL)
 _CANCELLING: Final = " received; cancelling"
 _UNSENT: Final = " hostLogFailed="
-"""The mark of step output that the plugin's library may log to standard error after Ctrl-C."""
+"""The mark of a log line that repeats a command's output, and is therefore hidden.
+
+The library of Pulumi's `command` provider may write such lines to standard error after Ctrl-C.
+"""
 
 
 class ProgressReport:
@@ -51,7 +54,7 @@ class ProgressReport:
         self._changes: list[ResourceChange] = []
         self._steps, self._errors = StepDisplay(progress), RunErrors(stack)
         self._removed: list[str] = []
-        """The clusters and monitors that the update has deleted. The program reports none."""
+        """The deleted clusters and monitors, which the Pulumi program does not report."""
         self._stack = stack
         self._counts: Mapping[str, int] = {}
 
@@ -159,8 +162,9 @@ class ProgressReport:
 
     def _warn(self, of_nodes: Iterable[Message]) -> None:
         for each in of_nodes:
-            # Render the commands as the program does when it repeats these warnings, so that the
-            # repeats are recognised and each warning is shown once.
+            # The Pulumi program repeats the nodes' warnings later. Render the advised commands in
+            # the same way as the program, so that the repeats are recognised and each warning is
+            # shown once.
             self._messages.add(each.map_texts(advised_commands.typed_arguments().render))
 
     def conclude(

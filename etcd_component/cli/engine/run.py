@@ -138,7 +138,7 @@ def _preview_basis(stack: str, deployment: Mapping[str, Any]) -> object:
     """Return the configuration and the state on which a preview is based.
 
     A plain `pulumi up` holds both fixed while it asks for confirmation. Here the preview is a
-    separate run, so the caller compares them before and after.
+    separate run, so the caller checks after the confirmation that neither has changed.
     """
     return repr(stack_file.settings(stack, Path.cwd())), deployment.get("resources")
 

@@ -19,7 +19,7 @@ _CONSEQUENCE: Final = re.compile(
 )
 """The generic lines that Pulumi prints after another error."""
 _REFUSED: Final = frozenset({"Process exited with status 1", "exit status 1", "exit status 255"})
-"""The failure reasons that add nothing to the output of the agent or of the launcher."""
+"""The bare exit statuses that are left out of an error if the command has printed a reason."""
 _NO_PLUGIN: Final = re.compile(r"Could not automatically download|failed to download plugin")
 _PLUGIN_ADVICE: Final = (
     "Pulumi cannot download a plugin. If this machine has no access to the internet, see"
@@ -36,7 +36,7 @@ class RunErrors:
         self._errors: list[str] = []
         self._step_errors: dict[str, str] = {}
         self._failures: dict[str, set[str]] = {}
-        """The subjects of the failed steps, by the words of their failure."""
+        """The members or clusters whose steps have failed, by the text of the failure."""
         self._has_complained = False
         self._lacks_plugin = False
 

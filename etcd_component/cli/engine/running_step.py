@@ -75,7 +75,11 @@ class RunningStep:
 
     @property
     def result(self) -> Result | None:
-        """The result; None without one, or if the project's release is too new to decode it."""
+        """The JSON result that the agent has printed; None if there is none.
+
+        It is also None if the project uses a newer release of this package, whose result cannot be
+        decoded.
+        """
         try:
             return results.decode("\n".join(self.output))
         except ValueError:
@@ -84,7 +88,10 @@ class RunningStep:
 
     @property
     def sentences(self) -> list[str]:
-        """The lines for people, except warnings and failed dials, which were shown at once."""
+        """The output for people, without warnings and failed connection attempts.
+
+        Both were already shown when they occurred.
+        """
         said = transcript.sentences(line for line in self.output if not _DIAL.fullmatch(line))
         return [*map(advised_commands.render_node_output, said)]
 
@@ -97,5 +104,5 @@ class RunningStep:
         return " ".join(map(str.strip, said[-1])) if said else ""
 
     def with_subject(self, lines: Iterable[str]) -> list[str]:
-        """Return the lines, each prefixed with this step's subject."""
+        """Return the lines, each prefixed with the member or cluster that the step works on."""
         return [transcript.prefix_subject(self.name, line) for line in lines]

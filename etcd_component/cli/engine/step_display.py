@@ -1,4 +1,7 @@
-"""The lines of the steps that have ended, and the progress line of those that run."""
+"""Prints the output of finished steps, and keeps a progress line for the running ones.
+
+A step is one operation of Pulumi on a resource, usually a command on a machine.
+"""
 
 from collections.abc import Mapping
 from typing import Any
@@ -12,7 +15,10 @@ from etcd_component.text.words import join_words
 
 
 class StepDisplay:
-    """The steps of one run. The methods that take output return its new warnings."""
+    """The steps of one run.
+
+    Each method that takes a step's output returns the new warnings in it.
+    """
 
     def __init__(self, progress: Progress) -> None:
         """Begin with no step."""
@@ -41,8 +47,8 @@ class StepDisplay:
             return []
         warnings = []
         if self._is_cancelled:
-            # After Ctrl-C the plugin streams no more lines, so take them from the step's outputs. A
-            # deletion has no outputs.
+            # After Ctrl-C, Pulumi's `command` provider streams no more lines, so take them from the
+            # resource's outputs. A deletion has no outputs, and is shown as "done".
             warnings = step.catch_up(_new_output(metadata) or "done")
             _show(step.with_subject(step.sentences))
         else:

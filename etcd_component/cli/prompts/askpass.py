@@ -1,4 +1,8 @@
-"""The password for sudo during one command, from the user's askpass program or from `-K`."""
+"""The password for sudo during one command, from the user's askpass program or from `-K`.
+
+The password goes to the launchers: the shell scripts around `ssh` that run commands on machines
+with the transport openssh.
+"""
 
 import contextlib
 import getpass

@@ -31,9 +31,9 @@ def has_person() -> bool:
 def _is_in_script() -> bool:
     """Return whether a shell script, make or another program runs this command.
 
-    A script inherits the terminal that it was started from, so `isatty` cannot tell. Scripts
-    written for releases up to 0.4 expect no question, and continue with `pulumi stack init`, which
-    fails if the stack exists.
+    A script inherits the terminal that it was started from, so `isatty` cannot tell. Scripts must
+    not get the interactive setup: those written for releases up to 0.4 expect no question, and go
+    on with `pulumi stack init`, which fails if `init` has already created the stack.
     """
     # An interactive shell gives each command a process group of its own, in the foreground. So a
     # command outside the foreground group counts as part of a script.

@@ -1,4 +1,7 @@
-"""The command `arrived`: whether Patroni has moved to a stack's cluster. It changes nothing."""
+"""The command `arrived`, which checks that Patroni has moved from an old etcd to this cluster.
+
+A scope has arrived when its members use the stack's cluster. The command changes nothing.
+"""
 
 import re
 import time

@@ -1,4 +1,4 @@
-"""What `etcd-cluster arrived` prints, from the answers of the machines. Pure."""
+"""Builds the report of `etcd-cluster arrived` from the machines' answers. Performs no I/O."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -155,7 +155,8 @@ def _moves(
 def _has_user(access: UsersAndRoles, prefix: str) -> bool:
     """Return whether a declared user may read and write all keys under the prefix.
 
-    The role root does not count, because the users of this package's own timers have that role.
+    The role root does not count, because the etcd users of this package's own systemd timers have
+    that role, and Patroni does not log in as those users.
     """
     first = prefix.encode(errors="surrogateescape")
     spans = (

@@ -273,7 +273,8 @@ def _list_files_through_voter(
 ) -> tuple[str, dict[str, int]]:
     """List a target from the first voter that can read it; return its name and the files.
 
-    The call needs no claim, so it also works on a new machine where nothing is installed yet.
+    The node need not belong to the cluster yet, so this also works on a new machine where nothing
+    is installed.
     """
     answer = calls.first_answer(
         map(Agent.from_instance, cluster.voters),

@@ -34,7 +34,7 @@ from etcd_component.state.clusters import DeployedMonitor as Monitor
 LOGIN_SECONDS = 20
 _DIAL_SECONDS = LOGIN_SECONDS // 2
 _PROXY_SECONDS = 15
-"""The time that the launcher adds to its login timeout for a proxy."""
+"""The extra time for a login with the transport openssh, which may use a proxy."""
 SERVICE_SECONDS = 5
 """How long a monitor may refuse connections, as during a restart."""
 

@@ -1,4 +1,7 @@
-"""The files of vmui. Debian builds VictoriaMetrics without it, so they come from its Go module."""
+"""Downloads vmui, the web interface of VictoriaMetrics.
+
+Debian builds VictoriaMetrics without vmui, so the files are taken from the upstream Go module.
+"""
 
 import base64
 import hashlib

@@ -168,8 +168,8 @@ def _set_up(blueprint: Blueprint, answers: _Answers) -> None:
         environment.install()
         place = state.choose(blueprint.stack, Path(blueprint.stack_file), answers.place)
         stack, inside = place.stack, replace(blueprint, folder=Path(), stack=place.stack)
-        # Do not create the stack yet: the user may replace the stack file with the output of
-        # `inspect`, which would lose the passphrase's salt.
+        # Do not create the stack yet. Pulumi would write the passphrase's salt into the stack file,
+        # and the salt would be lost if the user replaced that file with the output of `inspect`.
         if inside.lacks_nodes:
             again = advised_commands.line("init", *_stack_flag(stack))
             dialog.explain(f"{_missing_nodes_advice(inside)} Then run:", *enter, again)

@@ -21,10 +21,10 @@ _ARGUMENTS = ("version", "install", "adopt", "archive_url", "proxy", "proxy_logi
 
 
 def with_program_settings(cluster: Cluster, program: Path) -> Cluster | None:
-    """Return the cluster with the download settings that a typed program declares.
+    """Return the cluster with the download settings of a program written by `init --typed`.
 
-    Return None if the settings are not literals, so that only a run of the program could tell them.
-    Raises ReportedError.
+    The program is parsed, not run. Return None if its settings are not literals and therefore
+    unknown. Raises ReportedError.
     """
     try:
         (call,) = (

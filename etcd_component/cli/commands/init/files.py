@@ -1,4 +1,8 @@
-"""The files of a new project."""
+"""The files of a new project.
+
+A project declares its cluster either in an inventory in the stack file, or in Python. The latter is
+called a typed program.
+"""
 
 import json
 import math
@@ -76,7 +80,7 @@ class Blueprint:
     nodes: Sequence[str] | None
     ssh_user: str | None
     ssh_key: str | None
-    """An absolute path."""
+    """The absolute path of the private SSH key."""
     mirror: str | None
     """A template for the URL of etcd's archive."""
     typed: bool
@@ -177,7 +181,8 @@ class Blueprint:
         if self.ssh_key:
             forms = self.ssh_key, os.path.relpath(self.ssh_key, self.folder.resolve())
             key = next((each for each in forms if self._has(self.file_of_nodes, each)), key)
-        # An untyped program also contains `EtcdCluster`, so that name cannot show that it is typed.
+        # Make the check of `--typed` below fail for a program that is not typed. Such a program
+        # also contains `EtcdCluster`, so look for `EtcdClusterArgs` there.
         typed_name = "EtcdCluster" if self.is_typed else "EtcdClusterArgs"
         expected = [
             *(("--node", self.file_of_nodes, node) for node in self.nodes or ()),

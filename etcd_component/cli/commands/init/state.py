@@ -65,7 +65,11 @@ def choose(stack: str, stack_file: Path, flag: str | None) -> StatePlace:
 
 
 def _look_up(url: str, stack: str) -> tuple[str, Mapping[str, Any] | None]:
-    """Return the stack that is meant, and its entry in Pulumi's list if it exists."""
+    """Return the name of the stack that is meant, and its entry in `pulumi stack ls`.
+
+    The entry is None if the stack does not exist. A bare name means the selected stack if that has
+    the same name in some organization.
+    """
     listed, wanted = (
         backend.list_stacks(stack, {**os.environ, _VARIABLE: url}),
         project.parse_stack_name(stack),

@@ -1,4 +1,8 @@
-"""The choice of the SSH transport for a new project. An existing project keeps its transport."""
+"""The choice of the SSH transport for a new project. An existing project keeps its transport.
+
+The transport is the SSH client of updates: either the one built into Pulumi's `command` provider,
+or the user's own OpenSSH.
+"""
 
 import os
 from collections.abc import Iterable, Sequence
@@ -26,7 +30,7 @@ def why_openssh(
     refusals = Diagnostics()
     _settings(user, written_key, Transport.OPENSSH, refusals)
     if refusals.errors:
-        return ""  # The site file has a key that only the built-in transport takes.
+        return ""  # The file in $ETCD_SITE has a key that OpenSSH cannot take.
     settings = _settings(user, key and FlagPath(key), None, Diagnostics()).context.login_settings
     if settings.uses_openssh:
         return "your site file has it"
@@ -49,8 +53,8 @@ def why_openssh(
 def announcement(reason: str, *, is_typed: bool, is_example: bool) -> str:
     """Return the line that tells the user why the project uses OpenSSH's transport.
 
-    `is_example` means that the stack file has example addresses. An adoption deletes such a file,
-    and the setting with it.
+    `is_example` means that the stack file has example addresses. A user who adopts a cluster
+    replaces that file, so the line then says to set the transport again.
     """
     setting = _terms(is_typed=is_typed).setting("etcd:sshTransport", Transport.OPENSSH.value)
     more = " If you replace the example, set that again." if is_example else ""

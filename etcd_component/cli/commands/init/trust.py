@@ -27,8 +27,9 @@ def establish(
     """Add the trusted host keys of all machines and bastions to known_hosts.
 
     If `trusted` has fingerprints, the user is not asked. Raises ReportedError with all machines
-    whose key could not be read or trusted; the other keys stay recorded. Problems with the clients'
-    `servers` only cause a warning.
+    whose key could not be read or trusted; the other keys stay recorded. `servers` are the machines
+    that run etcd's clients, such as database servers. A problem with one of them only causes a
+    warning.
     """
     if not settings.check_host_keys or settings.trust_on_first_use:
         return

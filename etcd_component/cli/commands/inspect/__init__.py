@@ -114,10 +114,10 @@ def _proposals(
 def report(
     answers: Sequence[Inspection], login: Mapping[str, Any], proposals: Sequence[Proposal] = ()
 ) -> tuple[str, str]:
-    """Return the inventory and the findings, as text. Pure.
+    """Return the inventory and the obstacles to an adoption, as two texts. Performs no I/O.
 
-    `login` has the SSH parameters for all hosts. A cluster that has a proposal gets the proposed
-    group instead of a group that adopts it.
+    `login` has the SSH parameters for all hosts. `proposals` are new clusters that replace old
+    ones. For such an old cluster, the inventory declares the new cluster instead of an adoption.
     """
     broken = [*uninstalled.find(answers)]
     answers = [*_without_uninstalled(answers, broken)]
@@ -202,7 +202,8 @@ def _cluster_findings(described: Description, members: Sequence[Found]) -> _Find
     elif not missing:
         yield from _inventory_findings(described, members)
     for found in members:
-        # With logins by certificate name, no password can be tried.
+        # Report no password problem for a member that has other obstacles. If its clients log in by
+        # certificate name, for example, no password can be tried.
         access = Access() if obstacles(found) else found.access
         fix = by_hand(Action.OTHER, "give it with --root-password-file or --ask-root-password")
         if access.login == REFUSED:

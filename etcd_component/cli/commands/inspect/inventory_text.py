@@ -19,7 +19,7 @@ NEEDS_OPENSSH = (
     "# These machines are reached with your own ssh. Before the stack's first update, run:\n"
     "#   pulumi config set etcd:sshTransport openssh\n"
 )
-"""A comment for the user, because an inventory cannot hold a stack setting."""
+"""A YAML comment that asks the user to set the transport, which an inventory cannot do."""
 
 
 class _Dumper(yaml.SafeDumper):

@@ -1,4 +1,4 @@
-"""The new cluster that `inspect` proposes beside one that cannot be adopted. Pure."""
+"""Proposes a new cluster beside one that `inspect` finds unfit for adoption. Performs no I/O."""
 
 import itertools
 import re
@@ -44,7 +44,7 @@ class Proposal:
     old: Sequence[OldMember]
     scopes: Sequence[Scope]
     lacking: Sequence[Member]
-    """The old members whose machines may not be among the hosts."""
+    """The old members whose machines were not found, so that `hosts` may be incomplete."""
 
 
 def is_beyond_adoption(found: Found) -> bool:

@@ -1,4 +1,7 @@
-"""The command `switch-transport`: converts the steps in the state without running any of them."""
+"""The command `switch-transport`: converts the state to another SSH client.
+
+It rewrites the Pulumi resources that run commands on machines (the steps), and runs none of them.
+"""
 
 from collections.abc import Mapping
 from pathlib import Path

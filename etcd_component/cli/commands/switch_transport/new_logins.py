@@ -1,4 +1,4 @@
-"""The new login for each machine in the state, after a switch of the transport."""
+"""The new login for each machine in the state, after a switch of the SSH client (the transport)."""
 
 import os
 from dataclasses import dataclass, replace
@@ -37,7 +37,7 @@ class NewLogins:
     def for_machine(self, machine: RecordedMachine) -> Login:
         """Return a machine's new login, with the recorded host keys.
 
-        The login has an obstacle if it cannot work.
+        If the login cannot work, its field `obstacle` has the problem and the fix.
         """
         if node := self._find_declared_node(machine):
             login = node.login
@@ -157,7 +157,10 @@ def _to_builtin(login: Login) -> Login:
 
 
 def _plain_pin(login: Login) -> str | None:
-    """Return the pinned host key, unless it is an RSA key or a CA."""
+    """Return the host key that the login expects; None if that is an RSA key or a CA.
+
+    The built-in transport can use neither.
+    """
     return login.host_key if (login.host_key or "").startswith(HOST_KEY_TYPES) else None
 
 
