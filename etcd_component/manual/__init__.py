@@ -1,1 +1,1 @@
-"""The manual as `etcd-cluster help` and the site read it."""
+"""Reads and searches the manual, for `etcd-cluster help` and for the documentation site."""

@@ -27,7 +27,7 @@ class ManualEntry:
     place: ManualPlace
     title: str
     topics: frozenset[str]
-    """The topics of `etcd-cluster help` that lead to the section."""
+    """The names, as in `etcd-cluster help NAME`, that lead to the section."""
     names: list[Passage]
     """The section's heading, then the questions in docs/README.md that link to the section.
 
@@ -57,7 +57,7 @@ class ManualEntry:
 
     @functools.cached_property
     def prior(self) -> float:
-        """The factor for the section's score, whatever the question is."""
+        """The factor for the section's score, which is lower for pages such as the reference."""
         page = self.place.page
         part = "reference" if page.path in pages.GENERAL else page.part
         return _PRIORS.get(part) or _PRIORS.get(page.topic, 1)

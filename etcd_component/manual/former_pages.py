@@ -1,4 +1,7 @@
-"""Redirects for the links and topics that earlier releases have printed or written into files."""
+"""Redirects for the links and topics that earlier releases have printed or written into files.
+
+A topic is the name of a page or section, as in `etcd-cluster help PAGE/SECTION`.
+"""
 
 import tomllib
 from pathlib import Path
@@ -34,9 +37,10 @@ PATHS: Final = (
     "docs/upgrading.md",
     "docs/zones.md",
 )
-"""The released paths that no longer have a page.
+"""The paths of pages that earlier releases had, and that have moved since.
 
-The site redirects them; `help` ignores folders.
+The documentation site redirects these paths. `etcd-cluster help` finds a page by its file name,
+whatever the folder.
 """
 
 _TABLES: Final = tomllib.loads(Path(__file__).with_name("former_topics.toml").read_text("utf-8"))

@@ -20,12 +20,15 @@ GENERAL: Final = {
     "SECURITY.md": "security",
     "CONTRIBUTING.md": "contribute",
 }
-"""The topics of the pages that belong to no part."""
+"""The name for `etcd-cluster help` of each page outside the manual's parts (its folders)."""
 
 _NOT_SEARCHED: Final = (INDEX, "CHANGELOG.md", "CONTRIBUTING.md")
 
 _OUTSIDE_ITS_FOLDER: Final = {"docs/alerts.md": "monitoring"}
-"""The parts of pages that cannot move into their folder. Users' alert rules link to this path."""
+"""The part of the manual for each page that is not in that part's folder.
+
+The page of alerts cannot move, because users' alert rules link to its path.
+"""
 
 _ATTACHMENTS: Final = ("docs/schema/*.json", "examples/*/*.*", "examples/*.yml", "stacks/*.txt")
 # A block of code is matched too, so that its comments are not taken for headings.

@@ -1,4 +1,7 @@
-"""The passages of a section, which a search compares. A hit shows one of them."""
+"""Splits a section of the manual into passages: sentences, table rows and blocks of code.
+
+A search compares the question with these passages, and shows the best one for each hit.
+"""
 
 import functools
 import re

@@ -73,7 +73,8 @@ class _Term:
         for at, frequency in index.postings.get(term, {}).items():
             found[at] += frequency
         having = sum(min(each, 1) for each in found if each)
-        # A word that the manual lacks, such as a host's name in a log, must not hide the rest.
+        # Give a low weight to a vague word, and to one that the manual lacks, such as a host's name
+        # in a log. Otherwise that word would outweigh the rest of the question.
         is_telling = having and not words.VAGUE.fullmatch(term)
         rarity = math.log(1 + len(found) / having) if is_telling else 1
         capped = rarity if words.NAME.fullmatch(term) else min(rarity, WEIGHTS.rarest)
@@ -103,7 +104,7 @@ class _Question:
         self.forms = {form for term in self.singles for form in term.forms}
 
     def is_topic_of(self, entry: ManualEntry) -> bool:
-        """Return whether the question is a topic of the section, or names its alert."""
+        """Return whether the question is the section's `help` name, or names its alert."""
         return self.topic in entry.topics or entry.place.anchor in self.names
 
     def is_quoted_in(self, passage: Passage) -> bool:

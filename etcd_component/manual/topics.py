@@ -1,4 +1,7 @@
-"""Lookups from what a reader types to a place in the manual, and from a link to its topic."""
+"""Lookups from what a reader types to a place in the manual, and from a link to its topic.
+
+A topic is the name of a page or section, as in `etcd-cluster help PAGE/SECTION`.
+"""
 
 import posixpath
 import re

@@ -63,7 +63,7 @@ SPELLINGS: Final = {
     r"operating systems?": "os",
     r"red hat": "rhel",
 }
-"""Phrases that stand for a word."""
+"""Patterns of phrases, each with the words that replace it before a search."""
 SPELLING: Final = re.compile(rf"\b(?:{'|'.join(SPELLINGS)})\b", re.ASCII)
 FORMS: Final = {
     form: usual

@@ -40,7 +40,7 @@ class MonitoredCluster:
     version: str
     """Release without the `v`: `3.6.14`."""
     members: tuple[MonitoredMember, ...]
-    """The members in the order of their numbers, without those on lost machines."""
+    """The members in the order of their numbers, without those marked `etcd_lost`."""
     ca: str
     """PEM of all trusted CAs."""
     cert: str

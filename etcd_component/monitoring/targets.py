@@ -52,9 +52,10 @@ def _jobs(cluster: str, directory: str) -> Iterator[dict[str, Any]]:
         },
     }
     yield _job(f"{NODE_JOB}-{cluster}", f"{directory}/targets-node/{cluster}.yml") | {
-        # This does not relabel `up`, so each instance has one `up` for etcd and one for its node.
-        # The node also writes cls, ins and ip, for textfile collectors. Here the target's labels
-        # win, because over plain HTTP a response could claim to be another instance.
+        # Give the node's metrics the same `job` as etcd's. Relabelling does not affect `up`, so
+        # each instance keeps one `up` for etcd and one for its node. The node also writes the
+        # labels cls, ins and ip itself, for textfile collectors. Drop those copies and keep the
+        # target's labels, because over plain HTTP a response could claim to be another instance.
         "metric_relabel_configs": [
             {"target_label": "job", "replacement": JOB},
             {"action": "labeldrop", "regex": "exported_(cls|ins|ip)"},

@@ -35,10 +35,10 @@ def zone_rules(cluster: MonitoredCluster, runbook_url: str) -> Iterator[dict[str
 
 
 def _alert(outside: str, margin: str, labels: dict[str, str], runbook_url: str) -> dict[str, Any]:
-    """Return the alert for a zone.
+    """Return the alert that fires if the cluster would not survive the loss of a zone.
 
-    It stays silent if the cluster tolerates no failure at all, which the general alert of the same
-    name reports.
+    The alert stays silent if the cluster tolerates no failure at all, because the general alert of
+    the same name reports that case.
     """
     return {
         "alert": _ALERT,

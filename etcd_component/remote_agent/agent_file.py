@@ -1,4 +1,4 @@
-"""Pack the agent into one zip archive that Python can run. The build is reproducible."""
+"""Packs the agent, `etcd-node`, into one zip archive that Python can run, reproducibly."""
 
 import hashlib
 import io
@@ -32,10 +32,11 @@ sys.exit(main())
 
 @cache
 def agent() -> bytes:
-    """Return the archive for nodes and for the monitor. Its file name selects the role.
+    """Return the archive, which serves both nodes and the monitor.
 
-    The bytes must be the same on every colleague's machine. So line endings are normalised, and the
-    archive is not compressed, because the result would depend on the version of zlib.
+    The file name under which it is installed makes it `etcd-node` or `etcd-monitor`. The bytes must
+    be the same on every colleague's machine. So line endings are normalised, and the archive is not
+    compressed, because the result would depend on the version of zlib.
     """
     return pack(Path(__file__).parents[1])
 

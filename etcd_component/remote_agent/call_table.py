@@ -1,4 +1,7 @@
-"""The agent's commands that are called outside a Pulumi Command, with timeouts and answers."""
+"""The timeout and the expected output of each `etcd-node` command that we call directly.
+
+Commands that only Pulumi's Command resources run are not listed.
+"""
 
 from collections.abc import Callable, Mapping
 from functools import partial
@@ -15,7 +18,7 @@ class Call(NamedTuple):
     key: str = ""
     """A key of the JSON document that the command must print, if any."""
     has_proof: bool = True
-    """Whether the command must print the line that `command_line.has_proof` looks for."""
+    """Whether the output must have the `[... done]` line, which proves that the command ran."""
     name_flag: str = "--name"
     """The option that takes the instance's name; empty if the command takes no name."""
     answers_despite_failure: Callable[[Mapping[str, Any]], bool] = lambda _: False
@@ -23,9 +26,9 @@ class Call(NamedTuple):
 
 
 _report = partial(Call, has_proof=False, name_flag="")
-"""A read-only command that works on an unclaimed node.
+"""A read-only command that also works on a node that belongs to no stack yet.
 
-Its JSON document proves that it has run, so it needs no closing line.
+Its JSON document proves that it has run, so it needs no `[... done]` line.
 """
 _rotation = partial(Call, 150, name_flag="--instance")
 
@@ -61,7 +64,7 @@ CALLS: Final = {
     "stored-scopes": _report(9, "scopes"),
 }
 GUEST: Final = Call(9, "reports", has_proof=False, answers_despite_failure=bool)
-"""The call of the guest on a client's server.
+"""The call of the guest, the program that we send to a machine that runs a client of etcd.
 
 The guest prints its reports last, so they are valid even if the connection then breaks.
 """

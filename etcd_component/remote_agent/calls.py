@@ -1,4 +1,7 @@
-"""Calls over SSH, outside a Pulumi Command, of the agent or of the guest on a client's server.
+"""Runs the agent or the guest over SSH directly, without a Pulumi Command resource.
+
+The agent is `etcd-node` on etcd's nodes. The guest is the program that is sent to the machines that
+run etcd's clients, such as database servers.
 
 A call returns only if the program has run to its end, and raises `CallError` otherwise. Exit status
 0 is no proof of that: a forced command or a login shell may end with it too.
@@ -95,7 +98,7 @@ class Agent:
     cluster: str = ""
     name: str = ""
     owner: str = ""
-    """The stack's ID, which the node compares with its claim."""
+    """The stack's ID. The node compares it with the ID of the stack that owns the node."""
 
     @classmethod
     def from_instance(cls, instance: Instance, owner: str = "") -> "Agent":
@@ -123,7 +126,10 @@ class Agent:
         return _parse_answer(self, call, ended)
 
     def call_installed(self, command: str, line: str, stdin: str) -> CallAnswer:
-        """Run a step's command line with whichever agent is installed. Raises CallError."""
+        """Run the command line of a Pulumi Command with whichever agent is installed.
+
+        Raises CallError.
+        """
         call = CALLS[command]
         line = children.with_name(f"etcd-node {command}", line)
         with _connecting(self):
@@ -216,8 +222,8 @@ def _parse_answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
         return CallAnswer(agent, output, document)
     if status and document and call.answers_despite_failure(document):
         return CallAnswer(agent, output, document)
-    # A forced command may echo its input, so quote only the first line up to any `{`. Secrets are
-    # only in JSON, or follow the program.
+    # A forced command may echo its input, which has secrets. Those are only in JSON or after the
+    # program's text, so it is safe to quote the first line up to any `{`.
     first = stdout.strip().partition("\n")[0].partition("{")[0].strip()[:200]
     reason = (
         failure_reason(agent.login, status, stderr, first) if status else _not_run_failure(first)

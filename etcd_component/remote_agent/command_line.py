@@ -2,6 +2,9 @@
 
 The SSH server passes a command line to the login shell, which may be fish or tcsh. So a line has
 only plain words: no `&&`, no `$(...)`, no redirection. Scripts go to the standard input of `sh -s`.
+
+The agent is the program `etcd-node`. A step is a command that Pulumi runs on a machine and records
+in the state. To claim a machine is to write the file that names the stack which owns it.
 """
 
 import json
@@ -111,8 +114,9 @@ def receive(path: str, sha256: str, *, sudo: bool) -> str:
 def with_loader(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
     """Return the command line and the program that run `etcd-node ARGV` without installing it.
 
-    The program is this package's agent, for a `ProgramOffer`. The loader is part of the line, so
-    that it can decline the program before any input has arrived.
+    The program is this package's agent, to be sent on standard input as a `ProgramOffer`. The
+    command line holds a short loader, which declines the program if the same agent is installed.
+    The loader is not part of the input, so that it can answer before any input has arrived.
     """
     program = agent_file.agent()
     installed = [str(paths.PROGRAM), str(monitor_paths.PROGRAM)]
@@ -127,7 +131,10 @@ def script(module: str, argv: Sequence[str], *, sudo: bool = False) -> tuple[str
 
 
 def guest(*, sudo: bool) -> tuple[str, bytes]:
-    """Return the command line and the start of the input for the guest, like `script`."""
+    """Return the command line and the start of the input for the guest, like `script`.
+
+    The guest is the program for the machines that run etcd's clients.
+    """
     return _pipe_program("guest", guest_file.guest(), (), sudo=sudo)
 
 

@@ -1,4 +1,8 @@
-"""Pack the guest, the program for clients' servers, into one script that imports from memory."""
+"""Packs the guest into one script that imports its modules from memory.
+
+The guest is the program that is sent to the machines that run etcd's clients, such as database
+servers. It is never installed there.
+"""
 
 import base64
 import json

@@ -1,4 +1,4 @@
-"""What the agent prints for a Command under mocks, where no machine exists.
+"""Simulates the output of the agent, `etcd-node`, for unit tests with Pulumi's mocks.
 
 The agent's own parser reads the command lines, so a flag that it does not know is an error here.
 """

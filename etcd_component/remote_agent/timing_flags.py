@@ -1,4 +1,4 @@
-"""The options with which a preflight judges the round trips between the nodes of a cluster."""
+"""The options of `etcd-node preflight` for judging the network latency between the nodes."""
 
 from collections.abc import Iterator
 

@@ -1,7 +1,8 @@
-"""The reader of the agent's output. `shared/io/output.py` writes the format.
+"""Parses the output of the agent, `etcd-node`. `shared/io/output.py` writes the format.
 
-Agents of all releases write this format, but releases up to 0.8 mark no progress and annotate no
-warning.
+A step is one run of the agent during an update. Its last line, the proof, ends in `[... done]` and
+shows that the agent has really run. Agents of all releases write this format, but releases up to
+0.8 mark no progress and annotate no warning.
 """
 
 import json
@@ -40,7 +41,10 @@ def for_people(lines: Iterable[str]) -> list[str]:
 
 
 def sentences(lines: Iterable[str]) -> list[str]:
-    """Return the lines for people without warnings. Of a repeated refusal, keep the last."""
+    """Return the lines for people, without warnings.
+
+    If the agent's final error was printed twice, keep only the second copy.
+    """
     kept = [line for line in for_people(lines) if not line.startswith(WARNING)]
     if starts := [number for number, line in enumerate(kept) if line.startswith(_REFUSAL)]:
         refusal = kept[starts[-1] :]

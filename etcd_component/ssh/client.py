@@ -1,8 +1,9 @@
 """Commands on machines, through the system's `ssh`.
 
-For a login of the built-in transport, `ssh` reads only a generated configuration. A login of
-OpenSSH's transport goes through the launcher, as its steps do. Keys are written to a private
-temporary directory, never to an argument list or the environment.
+A login's transport is the SSH client that updates use for it. If that is the client built into
+Pulumi's `command` provider, `ssh` reads only a generated configuration. If it is OpenSSH, the
+command goes through the launcher, the shell script around `ssh` that updates use too. Keys are
+written to a private temporary directory, never to an argument list or the environment.
 """
 
 import contextlib
@@ -63,7 +64,7 @@ _OTHER_USER = re.compile(r'^Please login as the user "([\w.-]+)" rather than.*',
 """The output of the forced command that cloud-init puts on root's key. It then sleeps for 10 s."""
 
 _NO_CAUSE = re.compile(r"(\s|\w+_exchange_identification: .*\n|stdio forwarding failed)*")
-"""All that `ssh` logs as an error when a server or a forwarder closes the connection."""
+"""Matches a log of `ssh` that says only that the connection was closed, and not why."""
 _CAUSE = re.compile(
     rf"^({GREETED}|.*: banner line 0: |Unable to negotiate |channel \d+: open failed: "
     r"|Connection (closed|reset) by ).*\n",
@@ -145,13 +146,12 @@ class SshClient:
 def prepare(
     login: Login, directory: Path, *, dial_seconds: int = _DIAL_SECONDS, key_type: str = ""
 ) -> SshClient:
-    """Write ssh's configuration, keys and known hosts to a new directory.
+    """Write ssh's configuration, keys and known hosts to a new directory; return the client.
 
-    The keys of an agent are offered first. `dial_seconds` is the connection timeout. On first use,
-    a host key of `key_type` is preferred.
-
-    Raises InspectionError if `ssh` or the agent is missing, or if the login has an obstacle, and
-    WorkstationError if the files cannot be written.
+    The keys of an SSH agent are offered first. `dial_seconds` is the connection timeout. On first
+    use, a host key of `key_type` is preferred. Raises InspectionError if `ssh` or the SSH agent is
+    missing, or if the login is already known not to work (`obstacle`), and WorkstationError if the
+    files cannot be written.
     """
     if login.obstacle:
         problem, fix = login.obstacle
@@ -415,7 +415,10 @@ def _raise_if_local(login: Login, ended: SshSession, *, has_sudo: bool) -> None:
 
 
 def _timeout_failure(login: Login, seconds: float, *, has_sudo: bool, starts: int) -> Failure:
-    """Return the failure of a command that timed out after printing `starts` marks."""
+    """Return the failure of a command that timed out after printing `_STARTED` `starts` times.
+
+    With sudo, a single mark means that the login worked but sudo never started the command.
+    """
     if has_sudo and starts == 1:
         problem = Coded(
             "sudo-is-slow",

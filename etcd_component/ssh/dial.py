@@ -1,8 +1,8 @@
 """The probes that connect to an SSH port without a login. No other module dials that port.
 
 A probe returns a false or empty value if it has found out nothing, and callers then continue
-without the answer. That is always the case for OpenSSH's transport: only `ssh` knows the route, and
-`ssh` has its own timeouts.
+without the answer. For a stack that connects with OpenSSH, the probes never connect and always
+return such a value: only `ssh` knows the route, and `ssh` has its own timeouts.
 """
 
 import socket

@@ -13,7 +13,7 @@ USE_OPENSSH = Coded(
     "set {setting}, so that your own `ssh` connects",
     setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
 )
-"""The fix for every feature that the SSH client of Pulumi's plugin lacks."""
+"""The fix for every feature that the SSH client of Pulumi's `command` provider lacks."""
 
 
 class LoginError(Exception):
@@ -40,9 +40,10 @@ class StalledError(InspectionError):
 
 
 class WorkstationError(ReportedError):
-    """A failure of the machine that runs this program, which says nothing about the remote one.
+    """A failure of the local machine, which says nothing about the remote machine.
 
-    It is not an InspectionError, because callers may skip a machine after an InspectionError.
+    It is not an InspectionError, because callers may react to an InspectionError by skipping the
+    remote machine.
     """
 
 

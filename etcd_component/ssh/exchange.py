@@ -1,4 +1,7 @@
-"""Send a command its input and collect its output. The command may decline a part of the input."""
+"""Sends a remote command its input and collects its output.
+
+The input may begin with a program, which the command declines if its machine already has a copy.
+"""
 
 import io
 import os
@@ -20,9 +23,10 @@ _CHUNK = 64 * 1024
 class ProgramOffer:
     """An input that starts with a program which the machine may already have.
 
-    If the command declines the program, a newline is sent instead. The offer needs no second login,
-    which a firewall might count. Without an answer, the program is sent after a while, because a
-    forced command may hold back the output, or wait for the end of its input.
+    The command first prints whether it accepts or declines the program. If it declines, a newline
+    is sent instead. Asking within the same command avoids a second login, which would count towards
+    a firewall's rate limit. Without an answer, the program is sent after a while, because a forced
+    command may hold back the output, or wait for the end of its input.
     """
 
     program: bytes

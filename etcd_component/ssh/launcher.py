@@ -1,7 +1,9 @@
-"""The arguments of `launcher.sh`, the script through which steps and our commands run `ssh`.
+"""The arguments of the launcher, `launcher.sh`: the script through which we run OpenSSH's `ssh`.
 
-They are words NAME=VALUE, followed by the command line. A step records those of the first table in
-the state. They are the same for every user, and later releases must go on reading them.
+The launcher runs both our own commands and steps, which are the commands that Pulumi runs on
+machines. Its arguments are words NAME=VALUE, followed by the command line. A step records the
+arguments of the first table in the state. Those are the same for every user, and later releases
+must go on reading them.
 
 | name | value | default |
 |---|---|---|

@@ -1,6 +1,7 @@
-"""The reader of what the launchers of `ssh` and of the agent print when they fail. Pure.
+"""Parses the errors of two shell scripts, the launchers. Performs no I/O.
 
-Released launchers stay in states and on nodes, so these formats must remain readable.
+One launcher runs `ssh`, and the other starts Python for the agent, `etcd-node`. Copies from earlier
+releases stay in Pulumi states and on nodes, so their formats must remain readable.
 """
 
 import re
@@ -115,5 +116,5 @@ def starts_no_python(log: str) -> bool:
 
 
 def lacks_python(log: str) -> bool:
-    """Return whether the log has the agent's or the guest's advice to install Python."""
+    """Return whether the log has the advice to install Python that our remote programs print."""
     return _INSTALL_PYTHON in log

@@ -1,7 +1,9 @@
-"""The short script that a step without a `delete` records in place of the launcher.
+"""A short script (the stub) that loads the launcher, so that the state need not hold a copy.
 
-Such a step runs only together with the program, which writes the launcher into the user's private
-directory. The file is named by its hash, so that different releases can run at the same time.
+The launcher is the shell script around `ssh` that runs a step, which is one command on a machine. A
+step without a `delete` command runs only while the Pulumi program runs. The program can therefore
+write the launcher into the user's private directory, and the step records only the stub. The file
+is named by its hash, so that different releases can run at the same time.
 """
 
 import hashlib
@@ -13,7 +15,8 @@ from typing import Final
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.ssh import launcher
 
-# The file is sourced, so the launcher has the same `$0`, arguments and parent as a recorded one.
+# The stub sources the file, so the launcher has the same `$0`, arguments and parent process as when
+# a step records it in full.
 _STUB: Final = """\
 fail() {{ echo "$0: $1" >&2; exit 255; }}
 _own=/tmp/etcd-ssh-$(id -u)

@@ -1,4 +1,4 @@
-"""The three dashboards: all clusters, one cluster, one instance."""
+"""The layout of the three dashboards: for all clusters, for one cluster, and for one instance."""
 
 from etcd_component.monitoring.dashboards import panels
 from etcd_component.monitoring.dashboards.shape import Board

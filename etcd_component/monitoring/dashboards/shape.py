@@ -117,7 +117,7 @@ Row = list[list[Panel]]
 
 
 class Board(NamedTuple):
-    """A dashboard; its rows are in the order of an investigation."""
+    """A dashboard. Its rows are in the order in which an operator would look for a fault."""
 
     name: str
     """File name, and uid in Grafana."""
@@ -125,4 +125,4 @@ class Board(NamedTuple):
     rows: dict[str, Row]
     """The rows, by title."""
     labels: tuple[str, ...]
-    """Labels that a person can filter by, in programs with variables."""
+    """The labels that become filter variables in Grafana."""

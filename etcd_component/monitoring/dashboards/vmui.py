@@ -103,7 +103,10 @@ def _panel(panel: Panel, width: int, matchers: str) -> dict[str, Any]:
 
 
 def _split_by_state(panel: Panel, query: PanelQuery) -> PanelQuery:
-    """Split a query into one series for each range of values, since a line has one colour."""
+    """Return the query with one series for each coloured range of values.
+
+    vmui draws a series in a single colour, so a change of state needs a series of its own.
+    """
     bounds = [at for at, _ in panel.colours.thresholds]
     names = query.range_names or query.value_names
     parts = []

@@ -33,8 +33,9 @@ def open_tunnel(
     with contextlib.ExitStack() as cleanup:
         line, options, control = "", ["-L", forwarding], None
         if node.login.uses_openssh:
-            # The launcher clears all forwardings, to disable those of the user's configuration. So
-            # ours is added after the login, through a control socket.
+            # The wrapper script around `ssh` (the launcher) clears all forwardings, to disable
+            # those of the user's configuration. That would clear ours too, so ours is added after
+            # the login, through a control socket.
             control = launcher.own_directory() / f"run-{secrets.token_hex(8)}"
             cleanup.callback(control.unlink, missing_ok=True)
             line, options = "true", ["-oControlMaster=yes", f"-oControlPath={control}"]

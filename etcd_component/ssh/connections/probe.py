@@ -1,4 +1,4 @@
-"""A login on a machine that may still be booting, which learns its host key on first use."""
+"""Tries a login on a machine that may still be booting, and learns its host key on first use."""
 
 import contextlib
 from dataclasses import dataclass
@@ -48,7 +48,7 @@ class Answer:
 
     @property
     def is_of_password(self) -> bool:
-        """Whether sudo lacks the right password, so that retries in this run cannot help."""
+        """Whether sudo lacks the right password. Retries in this run then cannot help."""
         return sudoers.is_password_failure(self.problem)
 
 

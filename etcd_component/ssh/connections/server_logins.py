@@ -1,4 +1,7 @@
-"""The first login on a client's server, which learns its host key and the key that it accepts."""
+"""The first login on a server that runs a client of etcd, such as a database server.
+
+The login finds out the server's host key, and which of our private keys the server accepts.
+"""
 
 import threading
 import time
@@ -20,10 +23,11 @@ _SCRIPT: Final = f"if [ {RUNS_CLOUD_INIT} ]; then echo {_BOOTS}; fi\n"
 def resolve_keys(
     server: Node, known: Iterable[Login], directory: Path, stop: threading.Event, *, may_boot: bool
 ) -> Node:
-    """Return the server with a pinned host key and its accepted key first, or with an obstacle.
+    """Return the server with its host key, and with the accepted private key first.
 
     Both keys are taken from a matching login in `known` if there is one. Otherwise connect, but
     only if the server may be booting, lacks a host key, or has several private keys to choose from.
+    If the login fails, the returned server has the problem and its fix as its `obstacle`.
     """
     login = server.login
     if login.obstacle and not login.lacks_host_key:

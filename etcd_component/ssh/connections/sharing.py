@@ -1,8 +1,8 @@
-"""One SSH connection for each machine, which the launcher's later runs share.
+"""One SSH connection for each machine, which later commands share.
 
-Left alone, the launcher would log in twice for two commands that start at once, so our commands
-take turns through a lock file. That file also stores the result of the last login, so that waiting
-commands need not run the launcher to log in.
+The connection is opened by the launcher, our shell script around `ssh`. Two launchers that start at
+once would both log in, so our commands take turns through a lock file. That file also stores the
+result of the last login, so that waiting commands need not run the launcher to log in.
 """
 
 import contextlib
@@ -36,7 +36,11 @@ LOGIN_SECONDS: Final = 9
 _PROXY_SECONDS: Final = 15
 """The time that the launcher adds to its login timeout for a proxy."""
 _GRACE_SECONDS: Final = 3
-"""Extra time for a direct login, because the forced command of a cloud image sleeps for 10 s."""
+"""Extra time for a direct login.
+
+A cloud image's forced command names the right user and then sleeps for 10 s, which is longer than
+`LOGIN_SECONDS`.
+"""
 _BASTION_SECONDS: Final = 5
 """How long a login waits for the first login through the same bastion or proxy."""
 _POLL_SECONDS: Final = 0.01

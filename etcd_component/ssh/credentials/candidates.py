@@ -28,9 +28,9 @@ class Candidates:
         return replace(login, other_host_keys=tuple(others))
 
     def narrow(self) -> Login:
-        """Return the login with the host key that the machine offers and the key that it accepts.
+        """Return the login with the machine's host key and the private key that it accepts.
 
-        The machine is contacted only if either is in doubt. Raises LoginError.
+        The machine is contacted only if either key is in doubt. Raises LoginError.
         """
         account, known = self.account, self.known
         login = self._login(

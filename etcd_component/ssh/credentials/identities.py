@@ -1,4 +1,4 @@
-"""The key files that `ssh` tries, and which of them an agent holds."""
+"""The key files that `ssh` tries, and which of those keys an SSH agent holds."""
 
 import os
 import socket
@@ -24,7 +24,7 @@ def files(host_config: HostConfig, home: Path) -> tuple[Path, ...]:
 
 
 def stack_key_file(login: Login) -> Path:
-    """Return the path at which the launcher looks for the stack's key file.
+    """Return the path of the stack's key file, as our wrapper script for `ssh` resolves it.
 
     If the stack names no key file, the path is a directory.
     """
@@ -45,7 +45,8 @@ def find_locked_key(login: Login, host_config: HostConfig) -> Path | None:
     """
     candidates = stack_key_file(login), *files(host_config, Path.home())
     texts = {file: _read(file) for file in filter(paths.is_file, candidates)}
-    # The built-in transport looks at these files only if the stack gives it no other key.
+    # The SSH client built into Pulumi gets one of these files only if the stack gives it no other
+    # key. Otherwise a locked file is not why the login failed.
     if not login.uses_openssh and (
         login.private_key_passphrase or login.private_key not in texts.values()
     ):

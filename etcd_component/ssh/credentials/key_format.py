@@ -1,4 +1,4 @@
-"""What the text of a key shows without its passphrase."""
+"""Reads from an SSH key's text what needs no passphrase: fingerprint, type and encryption."""
 
 import base64
 import binascii

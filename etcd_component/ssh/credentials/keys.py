@@ -1,4 +1,4 @@
-"""Private keys for the command provider, from files and from an agent."""
+"""Private keys for the SSH client of Pulumi's `command` provider, from files or an SSH agent."""
 
 import re
 import shlex
@@ -46,8 +46,9 @@ def named_keys(
 ) -> list[Key]:
     """Return the keys to try for a key that is given as a file or a text. Raises LoginError.
 
-    As in `ssh`, the agent stands in for an encrypted key. The command provider fails on a key that
-    it cannot decrypt, so such a key is then left out.
+    As in `ssh`, an encrypted key can be used through an SSH agent that holds it. If no passphrase
+    unlocks the key, only the agent is returned, because the command provider fails on a key that it
+    cannot decrypt.
     """
     if isinstance(source, Path):
         file, key = source, read_key(source, passphrase, host_config.certificate_files)
@@ -84,7 +85,7 @@ def _find_in_agent(text: str, file: Path | None, agent_socket: str | None) -> Ke
         return None
     if wanted in held[:_MAX_AUTH_TRIES]:
         return Key()
-    if wanted:  # `ssh` offers the named key first, wherever the agent has it.
+    if wanted:  # The agent lists the key too late for sshd.
         return Key(if_refused=USE_OPENSSH)
     fix = _unlock_advice(file, agent_socket)
     if len(held) >= _MAX_AUTH_TRIES:

@@ -72,7 +72,8 @@ def _find_accepted_key(login: Login) -> Login | None:
 
 
 def _is_refusal(log: str) -> bool:
-    # If the bastion refuses its own key, the last line reports a closed connection.
+    # Check only the last line, so that a refusal by the bastion does not count as the machine's.
+    # After the bastion's refusal, the last line reports a closed connection.
     last_line = log.strip().rpartition("\n")[2]
     return "Permission denied" in last_line or "Too many authentication failures" in log
 

@@ -16,7 +16,10 @@ from etcd_component.ssh.sudo import sudoers
 _COMMAND_NOT_FOUND = 127
 """The exit status of a shell that cannot find a command."""
 _OWN_ERROR = re.compile(r"etcd-node: |^sh: .*python3.*not found", re.MULTILINE)
-"""The start of the agent's error, or of its shell's. The login may print more lines after it."""
+"""The start of an error of `etcd-node`, or of the shell that finds no Python for it.
+
+The login may print more lines after that error.
+"""
 
 
 def failure_reason(login: Login, status: int, stderr: str, stdout: str = "") -> str:

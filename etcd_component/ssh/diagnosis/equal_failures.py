@@ -1,8 +1,8 @@
 """One message for a failure that several machines share, such as a missing password for sudo.
 
-Two messages have the same cause if they were made from the same template, with the same values
-except the machine. So pass an address as a value of a `Text`. Messages that get it from an f-string
-are not merged.
+A `Text` is a string that remembers its template and values. Two messages have the same cause if
+they have the same template and the same values, except for the machine. So pass a machine's address
+as a value of a `Text`: messages that get the address from an f-string are not merged.
 """
 
 import re

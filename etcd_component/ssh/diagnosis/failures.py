@@ -1,4 +1,9 @@
-"""The cause of a failed login and its fix, derived from OpenSSH's log."""
+"""The cause of a failed login and its fix, derived from OpenSSH's log.
+
+A stack connects either with the SSH client built into Pulumi's `command` provider, or with OpenSSH
+(its transport). OpenSSH is run by the launcher, a shell script that adds a last line to the log if
+the connection fails. A hop is a bastion or jump host.
+"""
 
 import re
 import shlex
@@ -62,21 +67,24 @@ class Kind(Enum):
     """The server accepts none of the keys."""
     SUDO = auto()
     SLOW = auto()
-    """The login has worked, and the command has timed out. A step waits longer, and may succeed."""
-    UNCLEAR = auto()
-    """A proxy has made no connection.
+    """The login has worked, but the command has timed out.
 
-    Only other machines can show whether the proxy is at fault.
+    An update waits longer for its commands, so it may still succeed.
+    """
+    UNCLEAR = auto()
+    """A proxy has made no connection, so either the proxy or the machine is down.
+
+    Only logins on other machines can show which of the two it is.
     """
     OTHER = auto()
 
 
 class Failure(Text):
-    """The reason for a failure that does not suggest that the machine is down.
+    """The reason for a failed login or command, where nothing suggests that the machine is down.
 
-    Either the machine has answered, or the attempt has ended earlier, as at the bastion. With
-    `Kind.UNCLEAR` the machine may be down, but the failure alone does not show that. The text
-    includes the remedy.
+    Either the machine has answered, or the attempt has ended before the machine, as at the bastion.
+    With `Kind.UNCLEAR` the machine may be down, but the failure alone does not show that. The text
+    includes the fix (`remedy`).
     """
 
     kind: Kind
@@ -84,7 +92,7 @@ class Failure(Text):
     remedy: Remedy
     at_bastion: bool
     answered_by: str = ""
-    """The name of another machine of the stack, if that has answered."""
+    """The name of the stack's other machine that has answered at this address, if any."""
 
 
 def failure(
@@ -429,7 +437,11 @@ def _changed_host_key(hop: Login, port: int, log: str, *, at_bastion: bool) -> F
 
 
 def detect_other_machine(login: Login, offered: str) -> Failure | None:
-    """Return a failure if the stack knows this fingerprint, but only at other addresses."""
+    """Return a failure if the offered host key belongs to another machine of the stack.
+
+    That is so if the stack knows the fingerprint `offered` only at other addresses. Otherwise
+    return None.
+    """
     keyed = (each for each in login.known_machines if not each.host_key.startswith(AUTHORITY))
     owners = [each for each in keyed if fingerprint(each.host_key) == offered]
     if not owners or any((each.host, each.port) == (login.host, login.port) for each in owners):

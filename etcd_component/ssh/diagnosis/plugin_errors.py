@@ -1,4 +1,8 @@
-"""Explanations for the errors of Pulumi's plugin when it cannot connect or loses the connection."""
+"""Explanations for connection errors of Pulumi's `command` provider (the plugin).
+
+The plugin runs each step, which is one command on a machine. It connects with its built-in SSH
+client, or runs the launcher, our shell script around OpenSSH.
+"""
 
 import re
 from collections.abc import Callable
@@ -104,7 +108,8 @@ def _explain_login(error: str) -> str:
         )
     if _REFUSED.search(error):
         return _PREVIEW
-    # If the installed agent is not allowed to start Python, it reports Python as missing.
+    # If sudo's noexec keeps `etcd-node` from starting Python, `etcd-node` reports Python as
+    # missing. So that report points to noexec too.
     is_stopped = sudoers.NO_EXEC.search(error) or launcher_log.starts_no_python(error)
     return _NO_EXEC if is_stopped and 'running "sudo ' in error else ""
 
@@ -130,7 +135,8 @@ def _explain_launcher(address: str, log: str, sign_of_life: Callable[[str], str]
         if failures.UNRESOLVED in log:
             return f"{ended.host} cannot be resolved: {failures.CHECK_NAME}. Otherwise " + text
         return text + f". {_MAY_FORBID}" if ended.ends_at_last_hop else text
-    # Only a preview knows the pinned host keys, including that of the stack's bastion.
+    # Refer the user to a preview. The fix depends on the host keys that the state records for the
+    # machine and its bastion, which are not known here.
     if failed.kind is Kind.HOST_KEY or " for bastion " in log:
         return _PREVIEW
     if failed.kind is Kind.UNCLEAR and (sign := sign_of_life(address)):

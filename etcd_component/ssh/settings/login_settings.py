@@ -1,4 +1,9 @@
-"""Logins from the inventory, the stack's settings and OpenSSH's configuration."""
+"""Logins from the inventory, the stack's settings and OpenSSH's configuration.
+
+A login depends on the stack's transport: the SSH client built into Pulumi's `command` provider, or
+the user's OpenSSH. A pinned host key is one that the state records, and the only one accepted
+later.
+"""
 
 import os
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
@@ -315,7 +320,8 @@ class LoginSettings:
             return given or None, ()
         files = self._known_hosts(host_config, history)
         known = [key for file in files for key in host_keys.known_keys(host_config, file)]
-        # With any line for the host, even an unusable one, this is not its first use.
+        # Trust on first use applies only if known_hosts has no line for the host, not even an
+        # unusable one.
         may_learn = self.trust_on_first_use and history.is_complete
         if not known and (may_learn or (history.has_moved and history.host_key)):
             return history.host_key, ()
@@ -330,8 +336,9 @@ class LoginSettings:
         configured = host_config.known_hosts
         is_pinned = history and history.host_key and self.uses_openssh
         may_learn = history and history.is_complete and self.trust_on_first_use
-        # Replace /dev/null by the default file, unless the key is pinned or may be learned. Such a
-        # login needs no file, and a file that `ssh` ignores may be outdated.
+        # If the user's UserKnownHostsFile is /dev/null, read the default known_hosts instead. Do
+        # not do so if the key is pinned or may be learned on first use: such a login needs no file,
+        # and the default file may be outdated, because the user's `ssh` ignores it.
         if not (is_pinned or may_learn):
             configured = tuple(file for file in configured if file != Path(os.devnull))
         user_files = configured or config.default_known_hosts(self.home)

@@ -1,4 +1,8 @@
-"""The logins of OpenSSH's transport, which hold only the stack's settings and a pinned host key."""
+"""The logins of a stack that connects with OpenSSH.
+
+They hold only the stack's settings and the one host key to accept (the pin). Everything else comes
+from each user's own SSH configuration.
+"""
 
 import re
 from collections.abc import Iterator

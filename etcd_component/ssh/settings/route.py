@@ -49,6 +49,6 @@ def host_config(login: Login) -> HostConfig:
     """Return the local SSH configuration for a login; its declared values if that is invalid."""
     try:
         return config.own_config(login)
-    except LoginError:  # The launcher reports an invalid configuration.
+    except LoginError:  # `ssh` reports it when a command connects.
         log_ignored()
         return HostConfig(login.host, login.host, login.port or DEFAULT_PORT, login.user)

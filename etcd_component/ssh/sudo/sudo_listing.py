@@ -1,4 +1,4 @@
-"""What `sudo -l` shows of the settings under which our commands run. Pure."""
+"""Finds the settings in the output of `sudo -l` that harm our commands. Performs no I/O."""
 
 import re
 from collections.abc import Iterator
@@ -30,7 +30,7 @@ _LEAKS: Final = {
 def warnings(login: Login, listing: str) -> Iterator[str]:
     """Yield a warning for each sudo setting that does harm although sudo works.
 
-    The login must have its user; see `route.effective_login`.
+    `login.user` must be set, so pass the result of `route.effective_login`.
     """
     matching = ", ".join(_MATCHING.findall(listing))
     programs = [_SHELL] if login.uses_openssh else [_SHELL, _AGENT]

@@ -1,4 +1,8 @@
-"""What the program knows about a password for sudo. Only the launcher obtains and sends it."""
+"""Whether a password for sudo is available. This process never sends the password itself.
+
+The launcher, our shell script around `ssh`, gets the password from an askpass program and sends it.
+A step is one command that Pulumi runs through the launcher.
+"""
 
 import os
 from collections.abc import Iterable
@@ -30,14 +34,17 @@ def is_usable(login: Login) -> bool:
 
 
 def environment() -> dict[str, str]:
-    """Return the variable that puts our own launchers into the same run as Pulumi's steps."""
+    """Return the variable `RUN` for the launchers that this process starts, if it is needed.
+
+    They then share the run ID of Pulumi's steps, so that a refused password is remembered for both.
+    """
     if not is_given() or os.environ.get(RUN):
         return {}
     return {RUN: str(processes.find_engine_pid() or os.getpid())}
 
 
 def for_server(login: Login) -> Login:
-    """Return the login for use on a client's server.
+    """Return the login for use on a machine that runs a client of etcd.
 
     Its password attempts count separately, so that a refusal there does not block the steps on
     etcd's nodes.
@@ -46,9 +53,10 @@ def for_server(login: Login) -> Login:
 
 
 def as_recorded(login: Login, launcher: str) -> Login:
-    """Return the login as it works with a step's recorded launcher.
+    """Return the login, marked as unable to give a password if `launcher` cannot give one.
 
-    The launcher of release 0.7 cannot give a password.
+    `launcher` is the script that a step has recorded in the state. That of release 0.7 has no
+    support for passwords.
     """
     if launcher and ASKPASS not in launcher:
         return replace(login, sudo_attempt=SudoAttempt.NONE)

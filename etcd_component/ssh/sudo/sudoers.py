@@ -24,7 +24,7 @@ SWITCH_AND_GIVE_PASSWORD = Text(
     setting=parameter("etcd:sshTransport", Transport.OPENSSH.value),
     give=GIVE_PASSWORD,
 )
-"""The advice for the built-in transport, which cannot give a password."""
+"""The advice for a stack that uses Pulumi's built-in SSH client, which cannot give a password."""
 PASSWORD_HELP = "see `etcd-cluster help nodes/sudo-passwords`"  # noqa: S105 - a topic
 ASKS = re.compile(r"sudo(-rs)?: (a password|interactive authentication) is required")
 """The error of `sudo -n` in English."""
@@ -59,13 +59,16 @@ NO_EXEC = re.compile(
 )
 """The error of root's shell under noexec, on its first program. sudo itself reports nothing."""
 _OTHER_USER = re.compile(r"^sh: .*\bcd: .*/root\b", re.MULTILINE)
-"""The error of the launcher's first command, a `cd` to root's home, for any other user."""
+"""The error that shows that sudo has run a command as another user than root.
+
+Our wrapper script for `ssh` begins with a `cd` to root's home, which then fails.
+"""
 
 
 def refusal(login: Login, log: str) -> Failure | None:
     """Return the failure if the log shows that sudo made the command fail; else None.
 
-    The login must have its user; see `route.effective_login`.
+    `login.user` must be set, so pass the result of `route.effective_login`.
     """
     if not login.sudo:
         return None

@@ -1,7 +1,8 @@
-"""A connection through the launcher that ends after the host key, without authenticating.
+"""Fetches a machine's host key with an SSH connection that ends before authentication.
 
-It takes the same route as a login, so it works through every proxy. All functions take a login of
-OpenSSH's transport, and raise InspectionError if `ssh` takes too long.
+The connection goes through the launcher, the script around `ssh` that logins use too, so it works
+through every proxy. All functions take a login of a stack that connects with OpenSSH, and raise
+InspectionError if `ssh` takes too long.
 """
 
 import contextlib
@@ -65,8 +66,9 @@ def fetch_host_key(login: Login, key_type: str = "") -> tuple[str, str]:
     It is the key that a login with a pinned key of `key_type` would be shown, or empty after a
     failure.
     """
-    # With an Ed25519 key in known_hosts, or with none, `ssh` keeps its default order.
-    # SHA-1 comes last, and a login accepts it only if the person allows it.
+    # Ask for the key types in the order that a real login would. With an Ed25519 key in
+    # known_hosts, or with none, that is the default order of `ssh`. RSA with SHA-1 is added last; a
+    # real login accepts it only if the user's configuration allows it.
     algorithms = f"+{RSA}"
     if key_type in (*HOST_KEY_TYPES[1:], RSA):
         types = sorted((*HOST_KEY_TYPES, RSA), key=lambda each: each != key_type)

@@ -10,9 +10,10 @@ class History:
     """What the state knows of a machine."""
 
     is_complete: bool = False
-    """Whether the state could be read well enough to know of any pinned host key.
+    """Whether the state could be read well enough to know of any recorded host key.
 
-    If not, trust on first use is disabled, because it could accept a key other than the pinned one.
+    If not, trust on first use is disabled, because it could accept a key other than the recorded
+    one.
     """
     is_new: bool = False
     """Whether the update installs the machine from scratch, so that it may still be booting."""

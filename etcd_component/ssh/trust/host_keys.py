@@ -26,10 +26,10 @@ HOST_KEY_TYPES = (
     "ecdsa-sha2-nistp384",
     "ecdsa-sha2-nistp521",
 )
-"""The types of host keys that both transports support, in order of preference.
+"""The host key types that OpenSSH and Pulumi's built-in SSH client support, best first.
 
-The built-in one lacks RSA: the command provider uses the key's type as the signature algorithm,
-which for RSA means SHA-1, and sshd refuses that.
+The built-in client lacks RSA: it uses the key's type as the signature algorithm, which for RSA
+means SHA-1, and sshd refuses that.
 """
 RSA = "ssh-rsa"
 

@@ -1,7 +1,7 @@
-"""The host key or CA that a login of OpenSSH's transport pins.
+"""Chooses the pin of an OpenSSH login: the one host key or host CA that the login accepts.
 
-The pin comes from the stack, else from the state, else from what the local user trusts. The state
-comes before the user, because a login must be the same for everyone who runs an update.
+The pin comes from the stack's settings, else from the state, else from what the local user trusts.
+The state comes before the user, because a login must be the same for everyone who runs an update.
 """
 
 import shlex
@@ -35,7 +35,7 @@ class PersonalTrust:
     files: Sequence[Path]
     """The known_hosts files. A new key is to be added to the first."""
     is_own: bool
-    """False if the stack names the file, so that the user's other sources do not count."""
+    """Whether the user's other sources of host keys count. False if the stack names the file."""
     init_command: str = ""
 
     def pin(self, login: Login, history: History) -> Login:
@@ -72,7 +72,8 @@ class PersonalTrust:
         candidates = [*dict.fromkeys([*rivals, *usable])]
         if chosen := self._choose_pin(login, candidates):
             return self._with_pin(login, chosen, known, history)
-        # With any line for the host, even a revoked one, this is not its first use.
+        # Trust on first use applies only if known_hosts has no line for the host, not even a
+        # revoked one.
         if login.first_use and history.is_complete and not known:
             return login
         fix = self._login_fix(login)
@@ -94,7 +95,8 @@ class PersonalTrust:
         self, login: Login, pin: str, known: Sequence[KnownKey], history: History
     ) -> Login:
         if pin.startswith(AUTHORITY):
-            # A machine that has moved gets a certificate for its new name.
+            # After a change of address, expect a certificate for the machine's new name instead of
+            # the recorded one.
             is_outdated = history.has_moved and (login.host_key or pin in _usable_pins(known))
             recorded = "" if is_outdated else history.principal
             return replace(login, host_key=pin, principal=recorded or self._principal)

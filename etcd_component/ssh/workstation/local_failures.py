@@ -22,7 +22,7 @@ _OF_OPEN_FILES: Final = frozenset({errno.EMFILE, errno.ENFILE})
 _FREE_SPACE: Final = "free space and inodes there (see `df -h` and `df -i`)"
 _PROBE_FILES: Final = 12
 _PROBE_BYTES: Final = 8192
-"""The size of each probe file. Together they exceed what one run of the launcher writes."""
+"""The size of each test file. Together they exceed what our wrapper script for `ssh` writes."""
 _PROBING: Final = threading.Lock()
 """Serialises probes, which in parallel could use up the space or the descriptors themselves."""
 
@@ -78,7 +78,8 @@ def raise_if_local(error: OSError, directory: Path | None = None) -> None:
     `directory` is where the failed operation was writing, if that is known.
     """
     if isinstance(error, socket.gaierror):
-        # A resolver that can open neither a file nor a socket says that the name is not known.
+        # With too many open files, the resolver reports an unknown name. So test whether a socket
+        # can still be opened.
         with translate_errors():
             for end in socket.socketpair():
                 end.close()
@@ -93,7 +94,7 @@ def raise_if_local(error: OSError, directory: Path | None = None) -> None:
         return
     if place := directory or _find_directory(error):
         raise unwritable_error(place, error) from None
-    # A failed write to an open file does not name that file.
+    # The error of a write to an open file does not name that file, so test the likely directories.
     for candidate in (temporary_directory(), Path.cwd(), Path.home()):
         require_writable(candidate)
     raise WorkstationError(
