@@ -148,7 +148,7 @@ def test_a_revert_runs_the_rollouts_of_members_that_may_have_loaded_the_files(op
     """A reboot or an unrecorded rollout has loaded them, and no input of the rollout changes."""
     _, points, _ = update("created", operation)
     state = next(each for point, each in points.items() if point.endswith(f"-{step}"))
-    (reached,) = (name for name in NAMES if record_of(state).of(name).has_other_files)
+    (reached,) = (name for name in NAMES if record_of(state).instance(name).has_other_files)
     reverted = recorded(CREATED, before=state)
     runs = [name for name in NAMES if "logging" in reverted.command(f"{name}-rollout").inputs]
     assert runs == [reached]
@@ -171,7 +171,7 @@ def test_a_revert_that_fails_in_turn_leaves_those_rollouts_to_the_next_update(op
     state = parse(begun(first, exported(CREATED, first)))
 
     record = record_of(state)
-    (reached,) = (name for name in NAMES if not record.of(name).is_rolled_out)
+    (reached,) = (name for name in NAMES if not record.instance(name).is_rolled_out)
     assert record.under_way
     assert "logging" in recorded(CREATED, before=state).command(f"{reached}-rollout").inputs
 

@@ -60,7 +60,9 @@ def test_only_clients_of_patroni_with_hosts_deliver_to_a_scope():
 
 def test_the_certificate_of_a_removed_client_is_revoked_at_once():
     plan = plan_for(used(clients=()))
-    assert coverage.serials_revoked_at_once(plan) == {plan.previous.pki.issued_to("pg").current: "pg"}
+    assert coverage.serials_revoked_at_once(plan) == {
+        plan.previous.pki.issued_to("pg").current: "pg"
+    }
 
 
 def test_the_end_of_a_login_needs_a_look_only_at_servers_of_patroni():
@@ -161,7 +163,9 @@ def test_unreadable_keys_ask_for_a_delivery_only_if_a_certificate_is_missing():
         return refusal(having_seen(review(hosted(revoked=(serial,))), patroni={}))
 
     assert "leave this edit out" in unread("1f")
-    assert "cert_generation of pg" in unread(plan_for(hosted()).previous.pki.issued_to("pg").current)
+    assert "cert_generation of pg" in unread(
+        plan_for(hosted()).previous.pki.issued_to("pg").current
+    )
 
 
 def test_the_refusal_names_a_recovery_that_it_holds_up():

@@ -55,7 +55,7 @@ def test_both_names_of_an_unfinished_rename_are_held_when_the_client_is_deleted(
 
 def test_a_new_client_for_all_the_keys_is_the_only_successor():
     other = replace(HOSTED, name="other")
-    assert planned(NEXT, other, before=(HOSTED, other)).of("pg").successors == ("next",)
+    assert planned(NEXT, other, before=(HOSTED, other)).for_client("pg").successors == ("next",)
 
 
 def test_the_password_of_another_client_begins_no_rotation():
@@ -79,14 +79,14 @@ def test_no_password_is_held_while_authentication_is_off():
     ],
 )
 def test_a_half_created_client_is_succeeded_by_one_with_the_same_access(clients, successors):
-    found = planned(*clients, declared={"clients": {}}).of("pg")
+    found = planned(*clients, declared={"clients": {}}).for_client("pg")
     assert (found and found.successors) == successors
 
 
 def test_an_established_client_does_not_decide_the_kind_of_a_half_created_one():
     declared = {"clients": {"pg": "patroni"}}
     found = planned(HOSTED, replace(APP, name="tool"), before=(HOSTED, APP), declared=declared)
-    assert found.of("app").successors == ("tool",)
+    assert found.for_client("app").successors == ("tool",)
 
 
 def test_neither_a_plain_role_nor_an_encrypted_one_is_taken_for_a_client():

@@ -56,7 +56,7 @@ def half(before, edit, *, is_recorded=True):
     pki = replace(
         before.pki, bundle=new.pki.bundle, generated_cas=cas, certificates=new.pki.certificates
     )
-    reached = {"etcd-1": new.of("etcd-1")} if is_recorded else {}
+    reached = {"etcd-1": new.instance("etcd-1")} if is_recorded else {}
     return replace(before, pki=pki, instances=before.instances | reached)
 
 
