@@ -27,7 +27,7 @@ class Site:
         self.logs = {name: [] for name in NAMES}
         self.changed, self.disturbed, self.calls, self.fault = [], set(), 0, ""
 
-    def renewals(self, _name, _seconds):
+    def watch_renewals(self, _name, _seconds):
         self.calls += 1
         return self.found
 

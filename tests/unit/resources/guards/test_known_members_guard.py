@@ -73,7 +73,7 @@ def test_the_wait_lies_between_the_joins_and_the_step(update, model, done, held)
 
 @pytest.mark.parametrize("failed", [[], ["etcd-2-rollout"]])
 def test_a_failed_step_spares_the_wait_and_an_untargeted_one_does_not(update, monkeypatch, failed):
-    ordering = SimpleNamespace(unfinished=lambda steps: pulumi.Output.from_input(steps[-1:]))
+    ordering = SimpleNamespace(find_unfinished=lambda steps: pulumi.Output.from_input(steps[-1:]))
     monkeypatch.setattr(known_members, "ordering", ordering)
     registered, _ = update(of_members(2, 3), scope(), failed=failed)
     assert (registered is None) == bool(failed)

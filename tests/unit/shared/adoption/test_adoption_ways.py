@@ -23,7 +23,7 @@ WAYS = [
     for name, way in inspect.getmembers(adoption_ways, inspect.isfunction)
     if way.__module__ == adoption_ways.__name__ and not name.startswith(("_", "is_"))
 ]
-_FOLLOWED = re.compile(r"MOVE$|adoption_ways\.\w+\(|decision\.named\(|dependent\.fix$")
+_FOLLOWED = re.compile(r"MOVE$|adoption_ways\.\w+\(|decision\.append_rule\(|dependent\.fix$")
 """`tests/node/test_dependents.py` follows the fix of a dependent unit."""
 _EDIT = re.compile(r"\{etcd_|\{host\}|\{leave\}|\{enough\}|\bEdit\(|\{add\}|\beither\(")
 """An edit of the inventory changes nothing on a node, so `test_adoption_rules` follows it."""
