@@ -8,8 +8,9 @@ NO_END = b"\0"
 CERT_SUFFIX = "+cert"
 """The suffix of the etcd user, and of the common name, of a login by certificate.
 
-Names in the configuration cannot contain a `+`. So an old certificate never logs in as a user that
-has a password, even if its client switches to a password, or is removed and its name is reused.
+Names in the configuration cannot contain a `+`, so no user with a password has such a name. An old
+certificate therefore cannot log in as a user with a password, even if the client has switched to a
+password, or a new client has reused the name.
 """
 
 

@@ -41,7 +41,10 @@ CONNECT_SECONDS = 2.0
 ANSWER_SECONDS = 10.0
 """Default timeout in seconds for an answer."""
 _LIMIT, _PIECE = 64 * 1024 * 1024, 64 * 1024
-"""The maximum bytes of a response and of one read. Python 3.9 allocates each read in advance."""
+"""The maximum bytes of a response and of one read.
+
+Reads are small, because Python 3.9 allocates the requested size in advance.
+"""
 _EXPIRED = 10  # X509_V_ERR_CERT_HAS_EXPIRED
 _CLOSED = (ConnectionError, http.client.IncompleteRead, ssl.SSLEOFError, ssl.SSLZeroReturnError)
 

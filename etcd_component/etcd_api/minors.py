@@ -60,9 +60,10 @@ class Minor(NamedTuple):
     starts_from_snap_file: bool
     """Whether a start reads a `.snap` file: `recoverSnapshot` in `etcdserver/bootstrap.go`."""
     learner_traps_patroni: bool
-    """Whether a learner refuses a login with FailedPrecondition.
+    """Whether a learner refuses a login with FailedPrecondition instead of Unavailable.
 
-    After that error, Patroni keeps using the learner. After Unavailable, it tries the next member.
+    After FailedPrecondition, Patroni keeps using the learner. After Unavailable, Patroni tries the
+    next member.
     """
     has_api_v2: bool
     """Whether `enable-v2` has an effect."""

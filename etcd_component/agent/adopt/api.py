@@ -51,7 +51,8 @@ def query(found: Found, request: InspectionRequest) -> Found:
             found = _with_health(found, client)
         except ApiError as error:
             return replace(found, unhealthy=f"it does not answer ({error})")
-        # A learner serves none of these requests, and without a quorum each takes seconds.
+        # Skip the queries about users and roles: a learner does not serve them, and without a
+        # quorum each takes seconds.
         if found.unhealthy or (found.member and found.member.is_learner):
             return found
         access = _read_access(found, client, request)
@@ -66,7 +67,8 @@ def connect(found: Found, port: Port) -> Connection:
     pair = next((each for each in (port, found.peer) if each.is_for_clients), port)
     try:
         context = client_context(Path(port.ca), Path(pair.cert), Path(pair.key))
-        # The certificate need not name the address that the member listens on.
+        # The certificate need not name the address that the member listens on, so do not check the
+        # host name.
         context.check_hostname = False
         parts = urlsplit(url)
         local = _LOOPBACK.get(parts.hostname or "")
@@ -142,7 +144,8 @@ def _read_access(found: Found, client: Connection, request: InspectionRequest) -
             return access
         token = _login(client, "root", password)
         if not token and access.password_file and found.origin == OURS:
-            # Pigsty's file is outdated: root's password was changed after the adoption from Pigsty.
+            # Root's password was changed after the adoption from Pigsty. Ignore Pigsty's outdated
+            # password file instead of reporting a refused login.
             return replace(access, password_file="")
         if not token:
             return replace(access, login=REFUSED)

@@ -119,7 +119,8 @@ def _dial_in_namespace(pid: int, address: str, port: int, seconds: float) -> soc
     try:
         if namespace.samefile(host.PROC / "self/ns/net"):
             return connection.dial(address, port, seconds)
-        # Only the calling thread changes its namespace, and the socket stays in that one.
+        # `setns` affects only the calling thread, so connect in a temporary thread. The socket
+        # stays in the namespace in which it was created.
         with ThreadPoolExecutor(1) as thread:
             return thread.submit(inside).result()
     except OSError as error:

@@ -57,7 +57,7 @@ class _Reader:
         if not self.lines:
             return ""
         _, indent, content = self.lines[0]
-        # A list may be as far left as its key.
+        # YAML allows a list at the same indentation as its key, so accept one column less.
         if content.startswith("- ") and indent >= least - 1:
             items = []
             while self.lines and self.lines[0][1] == indent and self.lines[0][2].startswith("- "):

@@ -48,7 +48,8 @@ class DirectoryStore:
             contextlib.suppress(FileNotFoundError),
         ):
             for entry in os.scandir(self.directory):
-                # A timer may prune the file meanwhile.
+                # A scheduled backup may prune a file during the listing, so skip a file that is
+                # gone.
                 with contextlib.suppress(FileNotFoundError):
                     if entry.is_file(follow_symlinks=False) and not entry.name.endswith(_PART):
                         sizes[entry.name] = entry.stat(follow_symlinks=False).st_size
@@ -105,7 +106,7 @@ class DirectoryStore:
 def _rename_unless_taken(part: Path, target: Path) -> None:
     """Give `part` the name `target`, unless that exists. Raises AlreadyThere, OSError."""
     try:
-        # Unlike renaming, this never replaces a file.
+        # Use a hard link, which unlike a rename never replaces an existing file.
         os.link(part, target)
     except OSError as error:
         if error.errno == errno.EEXIST or os.path.lexists(target):

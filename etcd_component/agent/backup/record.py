@@ -31,9 +31,9 @@ class TargetRecord:
     count: int = 0
     """How many complete backups there are."""
     error: str = ""
-    """Why the last attempt failed; empty if it succeeded."""
+    """Why the last attempt to use the target failed; empty if it succeeded."""
     failed: int = 0
-    """When that attempt failed."""
+    """When the last attempt to use the target failed; 0 if it succeeded."""
     ahead: Sequence[str] = ()
     """The names of the backups that are dated in the future."""
 
@@ -66,7 +66,9 @@ class BackupRecord:
         document = asdict(self)
         for target in document["targets"].values():
             if not target["ahead"]:
-                del target["ahead"]  # An installed agent of release 0.4 would discard the record.
+                # Omit the empty field: an installed agent of release 0.4 does not know it, and
+                # would discard the whole record.
+                del target["ahead"]
         files.atomic_write(path, f"{json.dumps(document)}\n", 0o600)
 
     def for_target(self, name: str) -> TargetRecord:

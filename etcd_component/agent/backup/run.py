@@ -108,7 +108,7 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
     client = EtcdClient(paths.pki, SHORT)
     instance = with_running_client_url(instance, state, client)
     if reason := split_brain.objection_to_backup(instance.name, split_brain.find_sides(instance)):
-        # The update goes on, because it may be the rejoin that ends the split.
+        # Only warn: this update may be the one that ends the split brain, by a rejoin.
         warn(f"{instance.name}: takes no backup before this update: " + reason)
         return
     if run.options.local:
@@ -252,7 +252,7 @@ class BackupJob:
         With `scheduled`, only targets that are due get a backup. Returns whether any target has a
         new backup, and the errors.
         """
-        # etcd has priority over a backup, even one that a person has requested.
+        # Lower the CPU priority, even for a manual backup, so that etcd is not slowed down.
         os.nice(_NICENESS)
         instance, record = self._instance, self._record
         # A killed run leaves unencrypted copies. Delete them even if nothing is due, because other
@@ -276,7 +276,8 @@ class BackupJob:
             say(f"{instance.name}: no backup is due")
         if self._errors:
             record.failures += 1
-        # Keep the count if nothing was due and a target still has an error: it was not retried.
+        # Reset the count of failures, unless nothing was due and a target still has an error. That
+        # target was not retried, so it may still be broken.
         elif due or not any(target.error for target in record.targets.values()):
             record.failures = 0
         try:
@@ -292,8 +293,9 @@ class BackupJob:
     def _is_paused(self, state: NodeState) -> bool:
         """Return whether the member does not serve because of an operation, such as a restore.
 
-        The timers of all nodes would fail at once, through no fault of the backups, so such a run
-        does not count as a failure. If the pause lasts, the age of the backups is reported.
+        During such an operation, the scheduled backups of all nodes would fail at once, although
+        nothing is wrong with them. So such a run does not count as a failure. If the pause lasts,
+        the age of the backups is reported.
         """
         is_busy = bool(state.under_way) or not state.has_joined
         return is_busy and not self._client.has_leader(self._instance.client_url)
@@ -313,7 +315,8 @@ class BackupJob:
     def _may_prune(self, target: Target) -> bool:
         """Return whether the target may be pruned now.
 
-        During a restore, pruning might delete its source, which each attempt fetches again.
+        Nothing is pruned during a restore. Pruning might delete the backup that is being restored,
+        which each attempt fetches again.
         """
         under_way = node_state.read(self._instance.paths).under_way
         is_restoring = self._before_restore or Operation.RESTORE in under_way
@@ -476,8 +479,8 @@ class BackupJob:
     def _require_room(self, target: Target, size: int) -> None:
         """Raise Refusal if a directory's disk lacks the space for a backup of `size` bytes."""
         directory = Path(self._settings.directories.get(target.name, ""))
-        # Check only directories on local disks. No member uses the disk of a file server, which may
-        # not report its free space either.
+        # Check only directories on local disks. A backup on a file server cannot fill a member's
+        # disk, and the server may not report its free space.
         if target.name not in self._settings.directories or disks.is_remote(directory):
             return
         disk = disks.observe(self._instance, directory, self._settings, temporary=self._work)
@@ -494,8 +497,8 @@ class BackupJob:
                 )
             )
         if disk.members:
-            # The work files still take up space, and the stored backup and the copy that is read
-            # back need room too.
+            # A member has its data on this disk. While the work files still exist, require room for
+            # both the stored backup and the copy that is read back.
             disks.require_space("a backup", host.existing_parent(directory), 2 * size)
 
     def _verification_is_due(self, newest: StoredBackup | None) -> bool:

@@ -79,8 +79,8 @@ CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_KILL CA
 def _needs_no_trial(paths: Paths, settings: BackupSettings) -> bool:
     """Return whether the settings change, but only in the voters or the retention.
 
-    The targets have then passed their test write (`trial`) already. If it were repeated, a target
-    that is still full after pruning would block the change of the retention.
+    The targets have then passed their test write (`trial`) already. If the test were repeated, a
+    target that is still full after pruning would block the change of the retention.
     """
     before = BackupSettings.find(paths)
     if before is None:
@@ -117,7 +117,8 @@ def _prepare_directories(settings: BackupSettings) -> Iterator[str]:
         if mounts.find_missing(Path(directory)):
             continue  # The trial of the target reports it, and so does each backup.
         try:
-            # The unit's sandbox only allows writes to directories that already exist.
+            # Create the directory now: the backup service's sandbox only allows writes to
+            # directories that already exist.
             files.make_directory(Path(directory), files.PRIVATE)
         except OSError as error:
             yield f"target {name}: {error}"
@@ -127,9 +128,9 @@ def _directory_problem(directory: Path) -> str:
     """Return why backups would be lost in this directory, with the fix; "" if they are safe."""
     unusable = {os.path.realpath(path): reason for path, reason in _unusable_directories().items()}
     real, *bound = host.names_of(directory)
-    # Bind mounts give a directory several paths. Deleting any of them loses the backups, so all are
-    # checked. The service's sandbox hides only the path itself, so a bind path that it hides does
-    # no harm and is skipped.
+    # Bind mounts give a directory several paths. Deleting the files below any of them loses the
+    # backups, so check all paths. But skip a further path that the service's sandbox hides, because
+    # the service can still use the configured one.
     sandboxed = backup_directory.UNUSABLE
     names = [real, *(name for name in bound if not backup_directory.conflict(name, sandboxed))]
     # Check the symbolic links on the path too, since they may be hidden or deleted as well.

@@ -59,7 +59,8 @@ def find_faults(instance: Instance, settings: BackupSettings, service: str) -> I
     test_file = _file_name(instance.cluster, settings.stack)
     with files.scratch_directory(work), contextlib.ExitStack() as cleanup:
         # The sandbox may replace a directory with a private one, where writes succeed but are lost.
-        # The trial detects that, because the private directory lacks this test file.
+        # So create a test file from outside the sandbox: if the trial does not see the file, it has
+        # a private directory.
         for name, directory in settings.directories.items():
             if missing := mounts.find_missing(Path(directory)):
                 yield f"target {name}: {missing}"

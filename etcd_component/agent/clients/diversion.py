@@ -28,10 +28,10 @@ The diversion runs with real-time priority, so other programs would starve witho
 _RECONNECT_SECONDS = 1.0
 """If a client does not reconnect within this time after a reset, its connection was idle."""
 _RETURN_SECONDS = 0.7
-"""How long to watch for a client that comes straight back.
+"""How long to watch for a client that comes straight back to this member.
 
 A gRPC client, such as vip-manager, uses all members and always returns, but only after 0.8 s or
-more.
+more. The time is shorter than that, so such a client does not count as a failure.
 """
 _SECONDS = 60
 
@@ -40,8 +40,9 @@ _SECONDS = 60
 def _real_time_priority() -> Iterator[None]:
     """Run before all ordinary processes, unless a container or a cgroup forbids that.
 
-    A TLS handshake takes a few milliseconds, and a busy machine lets an ordinary process wait for
-    longer. The reset would then hit an established connection, and the client would come back.
+    The client's new connection must be reset during its TLS handshake, which takes a few
+    milliseconds. On a busy machine an ordinary process may wait longer for a processor. The reset
+    would then hit an established connection, and the client would reconnect to this member.
     """
     with suppress(OSError):
         os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))

@@ -104,7 +104,8 @@ def removed_by_update(
 ) -> list[str]:
     """List the members, users and roles that later steps of this update remove.
 
-    Those steps still log in with root's previous password, so they would fail if it changed now.
+    Those steps still log in with root's previous password, so they would fail if the password
+    changed now.
     """
     names = [member.name for member in members if member.name]
     gone = former.excluding(desired)

@@ -51,10 +51,13 @@ def decide_admission(seen: Observed, own: Member | None) -> Admission | RefuseVe
         )
     if own is not None:
         # A learner receives data before it announces itself, so it may have lost data although it
-        # is listed as not started. Its member ID cannot be reused then.
+        # is listed as not started. Its member ID cannot be reused then, so remove the learner first
+        # if a rejoin is requested.
         may_be_lost = own.is_learner and seen.rejoin_is_requested
         return Admission.REMOVE_FORMER if may_be_lost else Admission.COMPLETE
-    # etcd_repair restores files, but does not add members; an instance that has left may return.
+    # `etcd_repair` restores files, but must not add a member. So refuse a repair, unless the
+    # instance has another reason to join: it is new, has `etcd_rejoin`, has left the cluster, or
+    # was reset for a restore.
     is_wanted = seen.is_new or seen.rejoin or seen.has_left or seen.was_reset
     if seen.repair and not is_wanted:
         return RefuseVerdict(

@@ -85,7 +85,8 @@ def authorization(
 
 def _refusal(held: Held, instance: str, owner: str) -> str:
     if not held.name:
-        # Each cause needs a different fix, and only the state of the cluster shows which applies.
+        # The machine may have been wiped, reinstalled or returned to its former unit. Each needs
+        # another fix, so refer to the status command, which tells them apart.
         fix = Remedy(
             "run {status}, which tells whether it was wiped, reinstalled or handed back",
             status=Command("etcd-cluster status"),

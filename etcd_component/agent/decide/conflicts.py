@@ -26,8 +26,8 @@ def objection(
     `denial` begins the sentence, like "etcd-1 cannot move". `ending` are operations to ignore: this
     node still has their markers, but the same update finishes or undoes them.
     """
-    # Leave out the requested operation. An earlier step may have set its marker, and the table
-    # would let it pass as already begun.
+    # Leave out the requested operation. An earlier step may have set its marker, and the rules
+    # would then allow it as already begun, without checking for conflicts.
     decision = table.decide(Situation(state.under_way - {asked, *ending}), asked)
     if not decision.is_refused:
         return ""

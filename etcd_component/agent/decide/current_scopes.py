@@ -29,17 +29,17 @@ class MemberReading:
     voters: Sequence[int] = ()
     learners: Sequence[int] = ()
     restored: int = 0
-    """The number of its last restore."""
+    """The number of the member's last restore."""
     revision: int = 0
     index: int = 0
-    """The index of the last Raft entry that its database has."""
+    """The index of the last Raft entry that the member's database has applied."""
     unapplied: Mapping[str, int] = field(default_factory=dict)
-    """The keys that later entries of its WAL write, each with the index of the last one."""
+    """The keys that WAL entries after `index` write, each with the index of its last entry."""
     scopes: Scopes = field(default_factory=dict, repr=False)
     """Patroni's keys by prefix.
 
-    Prefixes that may not be Patroni's are included, because only the member that restores the
-    backup can compare them with it.
+    Prefixes that may not be Patroni's are included. Telling them apart needs the backup, which only
+    the member that restores it has.
     """
     logins: Sequence[Mapping[str, Any]] = field(default=(), repr=False)
     """The fields of an `EtcdLogin` for each user that may write to a scope.
@@ -55,7 +55,10 @@ class Current(NamedTuple):
     is_confirmed: bool
     """Whether most voters were read, so that no committed write can have been missed."""
     doubtful: tuple[str, ...]
-    """The keys left out, since a WAL or a side of a split brain may have a newer value."""
+    """The keys that were left out of the reading, because their values may be outdated.
+
+    A WAL entry that is not applied yet, or another side of a split brain, may have a newer value.
+    """
 
 
 def choose(
@@ -71,7 +74,8 @@ def choose(
         return None
     found = sides.find([*map(_account, readable)])
     split = [[each for each in readable if each.name in side.names] for side in found]
-    # Revisions of different sides cannot be compared.
+    # In a split brain, the revisions of different sides cannot be compared. So choose the side with
+    # the most readings, and then the newest reading on that side.
     side = max(split, key=lambda side: (len(side), len(side[0].voters)), default=readable)
     newest = _newest(side)
     cluster = _listed_by(newest, side)

@@ -15,14 +15,17 @@ class Guarded:
 
     name: str
     is_member: bool
-    """Whether it has joined its cluster, and not left it."""
+    """Whether the instance has joined its cluster, and not left it."""
     is_in_use: bool
     """Whether its stack still uses it: neither the instance nor the cluster is being deleted."""
     safeguard: bool
     file: str
     """The file that records `is_in_use` and `safeguard`."""
     is_listed: bool = False
-    """Whether a running cluster has it as a started member, whatever its own files say."""
+    """Whether a running cluster lists the instance as a started member.
+
+    This may be true even if the files on the node say that the instance is no member.
+    """
 
 
 def may_leave(seen: Guarded) -> Proceed | RefuseVerdict:
@@ -67,8 +70,8 @@ def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | RefuseVerdict:
 
 def may_go_alone(seen: Guarded) -> Proceed | RefuseVerdict:
     """Decide whether an instance may be uninstalled while the rest of its cluster stays."""
-    # If the instance is still in use, Pulumi is only replacing this step. An uninstall would then
-    # be refused by `may_uninstall`.
+    # If the instance is still in use, Pulumi is only replacing the resource that runs this check.
+    # Proceeding is safe, because `may_uninstall` would refuse an uninstall.
     if seen.is_in_use or not seen.is_listed:
         return Proceed()
     return RefuseVerdict(

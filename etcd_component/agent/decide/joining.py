@@ -40,24 +40,24 @@ class Observed:
     has_membership: bool = False
     """Whether the membership file exists. It says how to join, or that the member has joined."""
     has_joined: bool = False
-    """Whether it has been a member of its cluster."""
+    """Whether the instance has been a member of its cluster."""
     has_left: bool = False
     has_begun: bool = False
     """etcd has written data here before."""
     is_blank: bool = False
-    """Whether it started as a founder, and ended before its WAL had the list of voters."""
+    """Whether etcd started as a founder, and ended before its WAL had the list of voters."""
     was_joining: bool = False
-    """Whether it was joining an existing cluster and has not finished."""
+    """Whether the instance was joining an existing cluster and has not finished."""
     owns_data: bool = False
     """The owner file in the data directory names this instance."""
     rejoin_done: int = 0
-    """The value of etcd_rejoin when it last rejoined."""
+    """The value of `etcd_rejoin` at the instance's last completed rejoin."""
     was_reset: bool = False
-    """Its data was moved aside for a restore of the cluster, which it joins as a new member."""
+    """Whether a restore moved the instance's data aside, so that it must join as a new member."""
     restore_is_open: bool = False
     """The stack has requested a restore that this member has neither finished nor given up."""
     was_switching: bool = False
-    """Whether that restore has begun to switch to the restored data on this node.
+    """Whether an unfinished restore has begun to switch to the restored data on this node.
 
     The former data may then have been moved aside.
     """
@@ -65,7 +65,7 @@ class Observed:
     """The data was already moved aside for the current value of etcd_rejoin."""
     # On the command line.
     founders: str = ""
-    """Comma-separated `name=peer-url` pairs."""
+    """The founders, as comma-separated `name=peer-url` pairs."""
     is_new: bool = False
     """Whether the instance is new to the stack.
 
@@ -77,7 +77,7 @@ class Observed:
     repair: int = 0
     # On the network.
     knows_peers: bool = False
-    """Peers are known, from the command line or from when it was last a member."""
+    """Whether peers are known, from the command line or from the instance's last membership."""
     reports: PeerReports | None = None
     """The state of the peers; None if not queried yet."""
     split: str = ""
@@ -85,14 +85,14 @@ class Observed:
     may_wait: bool = True
     """Whether time is left to wait for a peer in a formed cluster."""
     began_with_others: bool = False
-    """Whether it started with other founders than are declared now, and has not joined."""
+    """Whether etcd started with other founders than are declared now, and has not joined."""
     objection: str | None = None
-    """Why a cluster may depend on the instance's start with those other founders.
+    """Why a cluster may depend on the instance's earlier start with a different list of founders.
 
     Empty if no cluster does; None if that was not checked yet.
     """
     verdict: str | None = None
-    """Why it cannot run with its data, empty if it can; None if not tried yet."""
+    """Why the member cannot run with its data; empty if it can, None if that was not tried yet."""
 
     @property
     def rejoin_is_requested(self) -> bool:
@@ -101,7 +101,7 @@ class Observed:
 
     @property
     def is_founder(self) -> bool:
-        """Whether it is one of the founders."""
+        """Whether the instance is one of the founders."""
         return f"{self.name}={self.peer_url}" in self.founders.split(",")
 
 
@@ -113,13 +113,16 @@ class JoinStep(Enum):
     WAIT = auto()
     """Query the peers again in a moment."""
     TRY_DATA = auto()
-    """Test whether it can run with its data."""
+    """Test whether the member can run with its data."""
     ASK_FOUNDERS = auto()
-    """Check whether the founders it started with have formed a cluster."""
+    """Check whether the founders of the instance's earlier start have formed a cluster."""
     DISCARD_ATTEMPT = auto()
-    """Clean up the failed attempt: no cluster depends on it."""
+    """Clean up the earlier, failed bootstrap, on which no cluster depends."""
     DISCARD_BLANK = auto()
-    """Discard the blank WAL and begin again. With it, etcd would never call an election."""
+    """Discard a WAL that lacks the list of voters, and begin again.
+
+    With such a WAL, etcd would never call an election.
+    """
     GIVE_UP_RESTORE = auto()
     """Abandon an unfinished restore, and continue with the former data.
 
@@ -158,15 +161,16 @@ def decide(seen: Observed) -> JoinDecision:
     """Decide what an instance must do to become a running member."""
     if seen.holds_member and not seen.has_left:
         return JoinStep.DISCARD_BLANK if seen.is_blank else _decide_with_data(seen)
-    # Giving up the restore brings the former data back. That must not happen once a rejoin has set
-    # the data aside.
+    # A restore was interrupted while it replaced the data, so give it up, which brings the former
+    # data back. Do not do so once a rejoin has deliberately moved that data aside.
     if seen.was_switching and not (seen.rejoin_is_requested and seen.has_copy):
         return JoinStep.GIVE_UP_RESTORE
     if seen.reports is None:
         return JoinStep.ASK_PEERS
     if seen.split:
-        # After its data was set aside for a rejoin, wait for the split brain to end: the other
-        # members of its former side may be about to stop for their own rejoins.
+        # If this member's data was moved aside for a rejoin, wait for the split brain to end
+        # instead of refusing. The other members of its former side may be about to stop for their
+        # own rejoins.
         return JoinStep.WAIT if seen.has_copy and seen.may_wait else RefuseVerdict(seen.split)
     if seen.reports.formed:
         return Join(seen.reports.formed[0])

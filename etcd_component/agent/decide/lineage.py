@@ -59,8 +59,9 @@ def find_later_restore(lineage: Lineage, own: int, theirs: int, urls: frozenset[
     """
     if not own or not lineage.owner or theirs == own:
         return 0
-    # A member gets the restored data before it records the restore's number. So `own` may itself be
-    # the ID of a later restore than `lineage` says.
+    # A member gets the restored data before it records the restore's number, so `own` may itself be
+    # the ID of a later restore than `lineage` says. Count `theirs` only if its restore is later
+    # than that of `own`.
     number = _find_restore_number(lineage, theirs, urls)
     return number if number and number > _find_restore_number(lineage, own, urls) else 0
 

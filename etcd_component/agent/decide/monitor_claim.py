@@ -22,7 +22,7 @@ class Holding:
     there: bool
     """Whether any files of a monitor exist."""
     owner: str
-    """The stack that claimed it; empty if none did."""
+    """The stack that claimed the monitor; empty if none did."""
     data: str
     """The data directory; empty if unknown."""
 
@@ -49,7 +49,8 @@ def decide(
             )
         )
     if not holding.there:
-        # No monitor is here, but go on: an interrupted uninstall may have left the program.
+        # No monitor is here, but go on: an interrupted uninstall may have left `etcd-monitor`
+        # itself, which must still be removed.
         return Proceed()
     return LeaveAlone(
         Coded(

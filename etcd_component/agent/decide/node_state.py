@@ -54,7 +54,7 @@ class Replaced(NamedTuple):
     """A restore that this member has missed, as discovered from a peer in the restored cluster."""
 
     cluster_id: int
-    """The ID of the former cluster."""
+    """The ID of the cluster before the restore."""
     number: int
     """The number of the restore."""
     peer: str
@@ -100,13 +100,16 @@ class NodeState:
 
     # ---- membership
     has_membership: bool = False
-    """Whether it has begun to bootstrap or to join, or has joined."""
+    """Whether the instance has begun to bootstrap or to join, or has joined."""
     membership: str = ""
     """The text of the membership file: the keys of etcd's configuration that say how to join."""
     initial_state: str = ""
-    """NEW while it bootstraps, otherwise EXISTING; empty without a membership."""
+    """etcd's `initial-cluster-state`: NEW during a bootstrap, otherwise EXISTING.
+
+    Empty without a membership file.
+    """
     initial_cluster: str = ""
-    """The members that it bootstraps with or joins, as `name=peer-url` pairs.
+    """The members that the instance bootstraps with or joins, as `name=peer-url` pairs.
 
     After the join, only the member itself is listed.
     """
@@ -115,11 +118,11 @@ class NodeState:
     data_ids: str = ""
     """The IDs of the member and the cluster that wrote the data."""
     joined_at: float = 0
-    """When those IDs were recorded, in seconds since 1970; 0 if they were not."""
+    """When `data_ids` was recorded, in seconds since 1970; 0 if it was not."""
     knows_peers: bool = False
     """Whether `known_peers` was recorded.
 
-    If so, an empty tuple means that it is the only member.
+    If so, an empty `known_peers` means that this member is the only one.
     """
     known_peers: tuple[Peer, ...] = ()
     """The other members when this one was last ready."""
@@ -138,13 +141,13 @@ class NodeState:
     started_with: str = ""
     """The record of etcd's last start since the boot; see `member.process.start.start_inputs`."""
     started_at: float = 0
-    """When that was, in seconds since 1970."""
+    """When etcd last started, in seconds since 1970."""
     version: str = ""
     """The version for the next start; empty if none is linked."""
     former_version: str = ""
     """The version before a version change in progress."""
     former_configuration: str = ""
-    """The configuration that etcd read with that version."""
+    """The configuration that etcd read before a version change in progress."""
     leader_seen: str = ""
     """The leader at the check before an upgrade; see `decide.snapshot.LeaderSeen`."""
 
@@ -155,18 +158,21 @@ class NodeState:
     moved_peers: tuple[Peer, ...] = ()
     """During a move, the new peer URLs of all members that have moved."""
     endpoint_changed_at: float = 0
-    """When the last change of its client URL began or ended; 0 without one."""
+    """When the last change of the member's client URL began or ended; 0 if it never changed."""
     is_changing_endpoint: bool = False
     former_peer_url: str = ""
     """The peer URL in the member list, while a change of the peer port is in progress."""
 
     # ---- a learner's client URL
     has_hiding_marker: bool = False
-    """Whether a marker hides the client URL, even if it is suspended until the next boot."""
+    """Whether the marker exists that hides a learner's client URL from Patroni.
+
+    This is true even if the hiding is suspended until the next boot. See `etcd_api.hidden_urls`.
+    """
     hides_client_url: bool = False
     """Whether etcd is to start with a hidden client URL, whatever URL its settings name."""
     awaits_promotion: bool = False
-    """Whether a join has hidden the URL, and has not seen the promotion yet."""
+    """Whether a join has hidden the learner's client URL, and has not seen its promotion yet."""
 
     # ---- rejoins
     rejoin_done: int = 0
@@ -177,7 +183,7 @@ class NodeState:
 
     # ---- restores
     restore_done: int = 0
-    """The number of the last restore that it has finished or given up."""
+    """The number of the last restore that the member has finished or given up."""
     has_prepared_restore: bool = False
     prepared_restore: Prepared | None = None
     """The prepared restore; None if there is none, or if its record cannot be read."""
@@ -185,7 +191,7 @@ class NodeState:
     """The request of the last restore that was prepared here."""
     is_stopped_for_restore: bool = False
     replaced: Replaced | None = None
-    """The restore that it has missed; None once it has finished or given up that restore."""
+    """The restore that the member has missed; None once that restore is finished or given up."""
     members_seen: tuple[Seen, ...] = ()
     """The member list when etcd last ran, and the members that restores left behind."""
     left_behind: tuple[Peer, ...] = ()
@@ -196,9 +202,12 @@ class NodeState:
 
     # ---- adoptions
     adoption_record: NodeAdoption | None = None
-    """The record; None if it is missing or damaged. Decisions use `adoption`, which tells which."""
+    """The record of the member's adoption; None if it is missing or damaged.
+
+    Base decisions on the property `adoption` instead, which raises Refusal for a damaged record.
+    """
     adoption_fault: str = ""
-    """Why the record cannot be read; empty if it can, or if there is none."""
+    """Why the adoption's record cannot be read; empty if it can, or if there is none."""
     accepts_any_peer_name: bool = False
     """Whether the names in the peers' certificates go unchecked.
 
@@ -208,9 +217,9 @@ class NodeState:
     is_taken_over: bool = False
     """Whether the member was adopted from another stack, and can still be given back to it."""
     former_stack: Mapping[str, str] | None = None
-    """That stack's ownership file (its claim) and counters, by file name.
+    """The ownership file (claim) and counters of the stack that the member was adopted from.
 
-    None if there is no such stack, or if the record is damaged.
+    The keys are file names. None if there is no such stack, or if the record is damaged.
     """
     superseded: tuple[str, ...] = ()
     """The IDs of the stacks that the member was adopted from."""
@@ -248,17 +257,17 @@ class NodeState:
 
     @property
     def has_joined(self) -> bool:
-        """Whether it has been a member of its cluster, even if its data is lost now."""
+        """Whether the instance has been a member of its cluster, even if its data is lost now."""
         return self.membership.startswith(JOINED)
 
     @property
     def is_entering(self) -> bool:
-        """Whether it has begun to bootstrap or to join, and has neither finished nor left."""
+        """Whether the instance has begun to bootstrap or join, and has not finished or left."""
         return self.has_membership and not self.has_joined and not self.has_left
 
     @property
     def was_joining(self) -> bool:
-        """Whether it was joining an existing cluster and has not finished."""
+        """Whether the instance was joining an existing cluster and has not finished."""
         return not self.has_joined and self.initial_state == EXISTING
 
     def stage(self, *, holds_member: bool) -> str:
@@ -291,7 +300,10 @@ class NodeState:
 
     @property
     def adoption(self) -> NodeAdoption | None:
-        """The record; None if the member was not adopted. Raises Refusal if it is damaged."""
+        """The adoption's record; None if the member was not adopted.
+
+        Raises Refusal if the record is damaged.
+        """
         if self.adoption_fault:
             refuse(self.adoption_fault)
         return self.adoption_record

@@ -33,7 +33,7 @@ class LoadedUnit:
 
     name: str
     file: str = ""
-    """The file that defines it, unless that is ours or masks the unit."""
+    """The file that defines the unit; empty if that file is ours or masks the unit."""
     alias_of: str = ""
     enablement: str = ""
     """systemd's `UnitFileState`: enabled, disabled, static, generated, transient ..."""
@@ -55,7 +55,7 @@ class LoadedUnit:
 
     @property
     def is_of_a_package(self) -> bool:
-        """Whether a package has installed it, so that it is dormant once stopped and disabled."""
+        """Whether a package has installed the unit, which is then dormant once disabled."""
         return self.file.startswith(_VENDORS)
 
 
@@ -97,5 +97,5 @@ def command_that_frees(unit: LoadedUnit) -> str:
         return f"systemctl stop {unit.name}"
     if unit.file.startswith(_ADMINISTRATORS):
         return f"systemctl disable --now {unit.name}; rm -f {unit.file}; systemctl daemon-reload"
-    # A masked unit stays off after an uninstall, and after an upgrade of its package.
+    # Mask the unit, so that it stays off after our uninstall and after an upgrade of its package.
     return f"systemctl mask --now {unit.name}"

@@ -44,9 +44,10 @@ if TYPE_CHECKING:
 def run(run: Run) -> None:
     """Defragment the member if that is due, and record the outcome. Raises Refusal."""
     paths = run.paths
-    # Wait a while for the backup lock, because both timers start at the same moment. Then go on
-    # without the lock: a failing backup is repeated without a pause, and would block this timer for
-    # good.
+    # Wait a while for the backup lock, because the backup timer starts at the same moment as this
+    # one. Then go on without the lock: a failing backup is repeated without a pause, and would
+    # block this command for good. Without the lock, NOSPACE can still be disarmed, but a
+    # defragmentation is postponed.
     backs_up = not _acquire(run, locking.BACKUP.format(cluster=paths.cluster), run.waits.gate)
     if not _acquire(run, paths.cluster, 1):
         say("postponed: an update or a defragmentation runs on this machine")

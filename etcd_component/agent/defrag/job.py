@@ -170,7 +170,8 @@ class DefragJob:
                 " address have changed since its start. Requests to it wait meanwhile"
             )
             return False
-        # If the member could not start again, use the request, which still frees space.
+        # Restart only if nothing would keep the member from starting again. Otherwise use the
+        # request, which frees the space too.
         return is_preferred and not next_start.find_obstacles(self.instance)
 
     def _require_no_other_work(self, state: NodeState) -> None:
@@ -184,11 +185,11 @@ class DefragJob:
             )
 
     def _load_into_memory(self, members: Sequence[Member]) -> None:
-        """Have the voters among `members` read their databases while they serve.
+        """Have the voters among `members` read their databases into memory while they serve.
 
-        A compaction and a defragmentation read all pages and block writes meanwhile, a compaction
-        on all members at once. From a disk, that takes longer than Patroni's lease. Raises
-        ApiError.
+        A compaction and a defragmentation read all pages, and block writes meanwhile. A compaction
+        does so on all members at once. If the pages had to come from the disk, the pause could
+        outlast Patroni's lease. Raises ApiError.
         """
         doing("reading the database into memory")
 
@@ -242,8 +243,9 @@ class DefragJob:
             record.finished, record.seconds = int(time.time()), round(seconds, 3)
             record.reclaimed, record.advice, record.yielded = max(before.size - size, 0), "", 0
         finally:
-            # Many releases do not flush the rename of the new file. After a power cut, etcd
-            # could find the former file, which lacks all later writes.
+            # Flush the directory, because many releases of etcd do not after they rename the new
+            # file. After a power cut, etcd could otherwise find the former file, which lacks all
+            # later writes.
             files.synchronize(self.instance.real / "member" / "snap")
             record.save(self.instance.paths)
         how = "restarted and defragmented" if needs_restart else "defragmented"

@@ -53,8 +53,8 @@ def defragment(run: Run[DefragOptions]) -> None:
     at_start.clean_up(run.paths)
     job = _job(run)
     job.log_in()
-    # Disarm first too: after etcd_quota was raised, writes need not wait until all members are
-    # defragmented.
+    # Try to disarm NOSPACE before the defragmentation too. If `etcd_quota` was raised, writes can
+    # then resume without waiting until all members are defragmented.
     job.disarm()
     job.defragment(run.options.compact_to, run.waits.busy, by_restart=run.options.by_restart)
     job.disarm()

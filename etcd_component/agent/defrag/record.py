@@ -25,13 +25,13 @@ class DefragRecord:
     reclaimed: int = 0
     """The bytes that the last defragmentation reclaimed."""
     seconds: float = 0
-    """How long it took."""
+    """How long the last defragmentation took."""
     checked: int = 0
     """When the timer last applied its rule."""
     failures: int = 0
-    """How many runs of the timer in a row have left work undone."""
+    """How many runs of the timer in a row have failed or postponed a defragmentation."""
     error: str = ""
-    """Why the last run left work undone."""
+    """Why the timer's last run failed or postponed a defragmentation; empty if it did neither."""
     advice: str = ""
     """What fills the quota although the member was defragmented, and what to do about it."""
     yielded: int = 0

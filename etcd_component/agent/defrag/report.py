@@ -54,8 +54,8 @@ def add_metrics(exposition: Exposition, paths: Paths) -> None:
     if not installed:
         return
     record = DefragRecord.load(paths)
-    # New settings count as a check, which gives the timer time for its first run. Ignore them if a
-    # wrong clock has dated them in the future.
+    # Report the time of new settings as the last check, so that the timer does not seem overdue
+    # before its first run. Ignore that time if a wrong clock has put it in the future.
     checked = record.checked if is_ahead(installed, time.time()) else max(record.checked, installed)
     exposition.gauge("defrag_finished_timestamp_seconds", record.finished)
     exposition.gauge("defrag_reclaimed_bytes", record.reclaimed)

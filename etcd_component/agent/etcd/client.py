@@ -174,8 +174,8 @@ class EtcdClient:
     def takes_part(self, client_url: str) -> bool:
         """Return whether the member is part of a quorum and has applied the leader's entries.
 
-        Two checks are excluded: a learner is healthy too, and the alarm CORRUPT is raised for all
-        members until the corrupt one has been replaced.
+        Two checks of `/readyz` are skipped. `non_learner` would fail for a healthy learner.
+        `data_corruption` fails on all members until the corrupt one has been replaced.
         """
         return self.is_ready(client_url, ("non_learner", "data_corruption"))
 

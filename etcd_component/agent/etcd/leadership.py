@@ -61,7 +61,8 @@ def transfer_leadership(session: Session, leader_url: str, successor: int) -> No
     try:
         session.call("maintenance/transfer-leadership", {"targetID": str(successor)}, leader_url)
     except ApiError:
-        # The request fails if an earlier one succeeded but its response was lost.
+        # The request fails if an earlier one succeeded but its response was lost. So ignore the
+        # error if the successor is already the leader.
         with contextlib.suppress(ApiError):
             if session.status(leader_url).leader == successor:
                 return
@@ -71,8 +72,9 @@ def transfer_leadership(session: Session, leader_url: str, successor: int) -> No
 def let_followers_stop(client: EtcdClient, url: str, seconds: float) -> None:
     """Wait while the member at `url` leads and is connected to another, for at most `seconds`.
 
-    A stopping leader offers the leadership to a connected voter. If that one stops too, the leader
-    waits out its request timeout of 7 s (`EtcdServer.Stop`). Without a connection it stops at once.
+    A stopping leader offers the leadership to a connected voter. If that voter stops too, the
+    leader waits out its request timeout of 7 s (`EtcdServer.Stop`). A leader without connections
+    stops at once, so it is faster to let the followers stop first.
     """
     for _ in attempts(seconds, 0.1):
         metrics = client.metrics(url, seconds)

@@ -29,9 +29,10 @@ if TYPE_CHECKING:
 
 _PAUSE = 0.2
 _SHORTEST, _LONGEST = 1.0, 10.0
-"""Seconds to wait for a response: at first, and at most.
+"""The shortest and the longest timeout for a response, in seconds.
 
-Raft drops a change that arrives while another one is in progress, and etcd never answers it.
+Raft drops a change that arrives while another one is in progress, and etcd never answers the
+dropped request. It is sent again after the timeout.
 """
 
 
@@ -69,7 +70,8 @@ def change(
             if isinstance(error, AnswerTimeout):
                 patience = min(patience * 2, _LONGEST)
             if is_transient(error):
-                # The endpoint may itself be leaving.
+                # The member that got the request may itself be leaving, so choose an endpoint
+                # again.
                 session.choose_again()
                 doing(task)
             elif str(error) != announced and not isinstance(error, NotFound):
@@ -126,8 +128,8 @@ def refuse_if_voters_absent(session: Session, instance: Instance, error: ApiErro
 
 
 def _may_retry(method: str, error: ApiError) -> bool:
-    # etcd derives a member's ID from its URL and the current second, and never reuses a removed ID:
-    # a member that is removed and added within one second is "not found".
+    # etcd derives a member's ID from its URL and the current second, and never reuses a removed ID.
+    # So adding a member again within that second fails with "not found", and a retry gets a new ID.
     is_same_second = method == "add" and isinstance(error, NotFound)
     is_temporary = isinstance(error, (LearnerBusy, UnhealthyCluster))
     return is_same_second or is_temporary or is_transient(error)

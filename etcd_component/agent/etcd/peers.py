@@ -71,8 +71,8 @@ def stage_in_cluster(
     stage = state.stage(holds_member=instance.holds_member)
     if stage != lifecycle.JOINED or client.fault():
         return stage
-    # An active unit alone proves nothing: at each start, a removed etcd tells systemd that it is
-    # ready, a moment before it exits.
+    # Also check that etcd listens. An active unit alone proves nothing: at each start, a removed
+    # etcd tells systemd that it is ready, a moment before it exits.
     if unit.is_active and _is_listening(client, instance.client_url):
         return stage
     return lifecycle.REMOVED if is_unknown_to_peers(client, instance) else stage

@@ -165,7 +165,8 @@ class Session:
         try:
             return connection.call(method, body, self.token_at(url), seconds)
         except (TokenInvalid, NoLogin) as error:
-            # NoLogin: authentication was enabled in the meantime.
+            # The token is outdated, or (NoLogin) authentication was enabled in the meantime. Log in
+            # at this member, and repeat the request.
             try:
                 token = self._authenticate(url)
             except ApiError:

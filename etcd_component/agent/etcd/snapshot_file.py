@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from etcd_component.etcd_api.connection import Connection
 
 _DIGEST = 32
-"""The last bytes of a snapshot are the SHA-256 of all bytes before them."""
+"""The length of the SHA-256 at the end of a snapshot, which covers all bytes before it."""
 _REPORT_SECONDS = 5.0
 _COMPLAINT = 300
 
@@ -37,7 +37,7 @@ class SnapshotContents:
     size: int
     """The size of the database in bytes."""
     version: str
-    """The version that wrote it; empty before 3.6."""
+    """The version of etcd that wrote the snapshot; empty before 3.6."""
 
 
 def receive(

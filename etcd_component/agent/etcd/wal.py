@@ -92,11 +92,13 @@ def read_outline(data: Path) -> Log:
         if kind == _STATE:
             committed = content.get(_INDEX, committed)
         elif kind == _SNAPSHOT and terms and content.get(_TERM, 0) > terms[-1][0]:
-            # A snapshot from the leader covers entries that this log never had.
+            # A snapshot from the leader covers entries that this log never had, so take the new
+            # term from the snapshot.
             terms.append((content[_TERM], content.get(_SNAPSHOT_INDEX, last)))
         elif kind == _ENTRY:
             term, last = content.get(_TERM, 0), content.get(_INDEX, last)
-            # An entry replaces those from its index on.
+            # An entry overwrites all earlier entries from its index on, so drop the terms that
+            # began there.
             while terms and terms[-1][1] >= last:
                 terms.pop()
             if not terms or terms[-1][0] != term:
@@ -150,7 +152,8 @@ def note_identity(paths: Paths, state: NodeState, data: Path) -> bool:
     """
     identity = identity_in(data / "member")
     if identity and identity != state.data_ids:
-        # etcd flushes its files, but not every directory that leads to them.
+        # etcd flushes its files, but not every directory that leads to them. Flush the directories
+        # first, so that a power cut cannot lose the data but keep the record.
         files.synchronize(data / "member" / "snap", data / "member", data)
         markers.note_identity(paths, identity)
     return bool(identity) or state.has_written_data
@@ -212,8 +215,8 @@ def _has_gap(piece: Path, position: int) -> bool:
 def can_replay_from(member: Path, index: int) -> bool:
     """Return whether etcd could replay the WAL from a Raft snapshot at this index.
 
-    It cannot if those files were purged, or if a snapshot from the leader or a restore has skipped
-    entries since. Raises OSError.
+    A replay fails if the WAL files from that index on were purged, or if a snapshot from the leader
+    or a restore has skipped entries since. Raises OSError.
     """
     pieces = numbered_files(member / "wal", "wal")
     if not pieces or pieces[0][0] > index:
@@ -225,7 +228,7 @@ def can_replay_from(member: Path, index: int) -> bool:
         return True
     entry = b""
     for piece in replayed:
-        # Decoding every record would take seconds.
+        # Compare only the first bytes of each record, because decoding all would take seconds.
         for head in _heads(piece):
             if head.startswith(_ENTRY_TYPE):
                 entry = head
@@ -244,7 +247,7 @@ def _may_have_snapshot_after(piece: Path, index: int) -> bool:
     with piece.open("rb", 0) as stream:
         for offset in range(0, stream.seek(0, os.SEEK_END), _CHUNK):
             chunk = os.pread(stream.fileno(), _CHUNK + 2 * _HEAD, offset)
-            # The rest of the file is preallocated space.
+            # Stop at a chunk of zeros: the rest of the file is preallocated space.
             if chunk == bytes(len(chunk)):
                 break
             for match in _SNAPSHOT_START.finditer(chunk):

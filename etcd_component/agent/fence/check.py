@@ -70,7 +70,8 @@ def lineage_of(paths: Paths, state: NodeState) -> Lineage:
 def find_missed_restore(instance: Instance, poll: Poll) -> Replaced | None:
     """Return the restore that has replaced the cluster of this member's data, if one is known.
 
-    None does not prove the opposite, because peers may not have answered.
+    The member may have missed a restore even if the result is None, because peers may not have
+    answered.
     """
     state = node_state.read(instance.paths)
     if known := record.known_replacement(instance, state):
@@ -111,7 +112,8 @@ def _peers(instance: Instance, state: NodeState, cluster_id: int) -> list[Peer]:
 def enforce(instance: Instance, poll: Poll) -> None:
     """Stop etcd, or cancel its start, if its cluster was replaced."""
     replaced = find_missed_restore(instance, poll)
-    # An update may have given the member other data while the peers were asked.
+    # Compare the cluster ID again: an update may have given the member other data while the peers
+    # were asked, and then the member must not be stopped.
     if replaced is None or replaced.cluster_id != wal.cluster_id(instance.data):
         return
     try:

@@ -22,7 +22,11 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
 
 _PAUSE = 2
-"""Seconds between two checks. etcd closes a connection to its peer port after 5 idle seconds."""
+"""Seconds between two checks.
+
+The pause is short enough to keep the connections open: etcd closes a connection to its peer port
+after 5 idle seconds.
+"""
 
 
 def run(run: Run) -> None:
@@ -40,7 +44,8 @@ def run(run: Run) -> None:
 
 def check_once(instance: Instance, poll: check.Poll) -> None:
     """Record the members, and stop this one if its cluster was replaced."""
-    # Neither a slow etcd nor a full disk is a reason to skip the check.
+    # Ignore errors while recording the members: the check below must run even if etcd is slow or
+    # the disk is full.
     with contextlib.suppress(ApiError, Refusal):
         try:
             own = poll.client.membership(instance.peer_url)

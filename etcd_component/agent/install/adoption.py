@@ -47,9 +47,10 @@ def examine(subject: Subject) -> tuple[Found | None, list[MachineFinding]]:
     options, record = subject.options, subject.state.adoption
     if subject.succeeds:
         stack_takeover.require_not_superseded(subject.paths, subject.state, options.owner)
-        # The member comes from another stack. Return no member, so that no former unit is recorded:
-        # the unit is ours, or the other stack has recorded the former one. The version is not
-        # compared, since the rolling restart changes it with the usual checks.
+        # The member comes from another stack, so return no member. `begin` would record its unit as
+        # the former one, but that unit is etcd-node's, or the other stack has already recorded the
+        # former unit. Do not compare the version either: the rolling restart changes it, with the
+        # usual checks.
         return None, _inspect(options, _cluster_id(options.adopt), None)[1]
     if not subject.is_adopted or subject.is_occupied:
         return None, []
@@ -173,8 +174,8 @@ def _find_program(record: NodeAdoption, name: str) -> str:
     """Return the path of one of etcd's programs in the member's version, or ""."""
     places = [str(Path(record.program).with_name(name)), software.system_program(name)]
     if name == "etcd":
-        # Prefer the running program, whose file may have been replaced. The unit's main process may
-        # also be a shell that started etcd.
+        # Prefer the running program, because an upgrade may have replaced its file. But first check
+        # that the unit's main process is etcd, and not a shell that started etcd.
         running = f"/proc/{systemd.show(record.unit).main_pid}/exe"
         is_etcd = os.path.realpath(running).startswith(os.path.realpath(record.program))
         places = [running, *places] if is_etcd else places

@@ -91,8 +91,9 @@ class Apt:
 
     def install(self, offer: packages.Offer, work: Path) -> None:
         """Install exactly this version, which ends any hold of its packages. Raises Refusal."""
-        # Debian's package starts its own etcd when it is installed, and restarts it on each upgrade
-        # of the package, regardless of the cluster.
+        # Debian's package starts its own etcd when it is installed, and restarts it on each
+        # upgrade, regardless of the cluster's health. Prevent both, by wrapping the commands that
+        # its scripts call.
         hold_units_back(work, _UNITS)
         # Finish a killed installation first.
         if not packages.run("dpkg", "--configure", "-a", wrappers=work).ok:
@@ -102,8 +103,9 @@ class Apt:
             packages.run("apt-get", *_INSTALL, *exact, wrappers=work),
             f"apt-get could not install {offer}",
         )
-        # Turn off the package's service, which would start at the next boot. Skip that if a unit
-        # file in /etc has this name, because the commands would then hit that unit.
+        # Turn off the package's service, which would start at the next boot. Skip that if /etc has
+        # a unit file of this name: it overrides the package's, so systemctl would stop that unit
+        # instead.
         if not (paths.UNITS / "etcd.service").exists():
             systemd.disable("etcd.service")
             systemd.stop("etcd.service")

@@ -99,7 +99,8 @@ def try_download(run: Run[BinaryOptions]) -> None:
     """Begin the download that `install` would make (`archive-check`). Raises Refusal."""
     if not _is_installed(run.options.version):
         with _fetching(run.options, run.stdin) as address:
-            # A login page or the listing of a directory also comes with the status 200.
+            # Check the first bytes, because a login page or the listing of a directory also comes
+            # with the status 200.
             if (
                 fetch_first_bytes(address, len(_GZIP_MAGIC), run.waits.download_stall)
                 != _GZIP_MAGIC
@@ -110,7 +111,7 @@ def try_download(run: Run[BinaryOptions]) -> None:
 
 def _is_installed(version: str) -> bool:
     release = VERSIONS / version
-    # A symbolic link points to programs that etcd-node did not install.
+    # A symbolic link does not count: it points to programs that did not come from an archive.
     return not release.is_symlink() and reported_version(release / "bin/etcd") == version
 
 
@@ -135,9 +136,11 @@ def install_release(new: Path, release: Path) -> None:
 
     Files that etcd-node did not put into `release` are kept.
     """
-    # The next run skips an installed release, so its programs need their SELinux label by then.
+    # Set the SELinux labels before the move. If this run is killed after the move, the next one
+    # takes the release as installed, and sets no labels.
     process.run("restorecon", "-R", str(new))
-    # Without this, a program could be empty after a power failure and still count as installed.
+    # Flush the programs before the move. Otherwise one could be empty after a power failure, and
+    # still count as installed.
     files.synchronize(*(new / "bin").iterdir(), new / "bin", new)
     others = clear_release(release)
     if not others:
@@ -264,7 +267,8 @@ def _forget_upload(options: BinaryOptions) -> None:
     Pulumi uploads to a name without a directory; any other file belongs to the user and is kept.
     """
     if options.method == "upload" and options.archive and "/" not in options.archive:
-        # The home may have become read-only, or closed to root, since the upload.
+        # Ignore errors: the login's home may have become read-only, or closed to root, since the
+        # upload.
         with contextlib.suppress(OSError):
             files.remove(Path.cwd() / options.archive)
 

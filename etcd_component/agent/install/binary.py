@@ -36,7 +36,8 @@ def run(run: Run[BinaryOptions]) -> None:
     change = version_change.check(run, instance, state)
     if not adoption.copy_programs(state, options.version):
         _install(run, state)
-    state = node_state.read(paths)  # A download takes long, and the instance is not locked.
+    # Read the state again: the instance is not locked, and may have changed during a long download.
+    state = node_state.read(paths)
     if instance and change:
         snapshot.take_if_leader(run, instance, change)
     elif instance:
@@ -44,7 +45,8 @@ def run(run: Run[BinaryOptions]) -> None:
     # A change of the minor version is normally left to the command `rollout`, which can switch back
     # if it fails. The exception is a member that moves to a new address.
     if change and state.is_moving:
-        # A moved member cannot run with its former settings, so it switches at once.
+        # A member with a new address cannot run with its former settings, so switch it to the new
+        # version at once.
         software.link_version(paths, options.version)
     elif change is None or not software.has_program(paths):
         _link_if_down(run)
@@ -109,7 +111,7 @@ def _link_system_programs(name: str, version: str) -> None:
             )
         )
     release = VERSIONS / version
-    # An existing link is replaced atomically.
+    # Do not clear a release that is a link: `replace_link` below replaces it atomically.
     others = [] if release.is_symlink() else archive.clear_release(release)
     if others:
         refuse(

@@ -57,7 +57,7 @@ def run(run: Run[ClaimOptions]) -> None:
     found, findings = adoption.examine(subject)
     findings += preflight.collect_findings(subject)
     if findings and not clusters():
-        # If the preflight fails, nothing is left on the machine.
+        # Delete the lock files too, so that a failed preflight leaves nothing on the machine.
         locking.forget(run.program.directory, "machine", options.cluster)
     preflight.conclude(subject, findings)
     if found:
@@ -65,7 +65,8 @@ def run(run: Run[ClaimOptions]) -> None:
     elif subject.state.was_adopted or unit_pin.list_drop_ins(subject.paths):
         former_files.close_etc(subject.paths)
     release_0_1.convert()
-    # An instance of another cluster may be running the agent, so it is replaced atomically.
+    # Install the agent. This is atomic, because an instance of another cluster may be running the
+    # same file.
     install_program.install(PROGRAM)
     run.result.agent = install_program.installed_sha256()
     files.make_directory(subject.paths.etc)
@@ -73,10 +74,11 @@ def run(run: Run[ClaimOptions]) -> None:
         _clear_former(subject)
     elif subject.is_corrected:
         _clear_attempt(subject)
-    # The adoption, the conversion and the cleanup may have changed markers.
+    # Read the node's state again, because the steps above may have changed its files.
     subject = replace(subject, state=node_state.read(subject.paths))
     if subject.moves_from:
-        # Mark the move before writing the claim: only the old claim's address reveals the move.
+        # The machine has a new address. Record that before writing the claim, because only the
+        # address in the old claim reveals the move.
         markers.begin_move(subject.paths, subject.moves_from)
     claimed = Claim(
         options.owner,
@@ -105,8 +107,9 @@ def _bring_up_to_date(subject: Subject, method: str) -> None:
     if files.is_ours(subject.paths.unit_file) or unit_pin.is_pinned(subject.paths):
         boot_drop_in.ensure(subject.paths)
     restore_progress.forget_finished(subject.paths, subject.state)
-    # Start the list of the directories that the agent has made beside the data (`own_data`). If the
-    # disk is missing or has failed, the list is created later, with its first new entry.
+    # Start the list of the directories that the agent has made in the data directory (`own_data`).
+    # If the disk is missing or has failed, skip that: the list is then created with its first new
+    # entry.
     if not (subject.paths.own_data.exists() or mounts.find_missing(subject.data)):
         with contextlib.suppress(OSError):
             own_data.record(subject.paths, subject.real)

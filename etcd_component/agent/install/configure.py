@@ -67,8 +67,9 @@ def run(run: Run[VersionOptions]) -> None:
     _note_new_endpoint(paths, desired["etcd.yaml"])
     _keep_learner_hidden(paths, desired["etcd.yaml"])
     files.atomic_write(paths.settings, desired["etcd.yaml"])
-    # During a version change, the member keeps the configuration of its current version until it
-    # switches. A moved member cannot run with its old address, so `binary` switches it at once.
+    # During a change of the minor version, leave the configuration that etcd reads as it is until
+    # the member switches. The exception is a member with a new address: it cannot run with the old
+    # one, so the command `binary` switches its version at once.
     if change is None or state.is_moving:
         compose(paths)
     instance = Instance.load(paths)
@@ -86,7 +87,8 @@ def run(run: Run[VersionOptions]) -> None:
     record_checksums(paths, "config", (paths.settings, paths.unit_file))
     etcdctl.install()
     say(f"{instance.name}: configuration and unit are in place")
-    # `move-start` starts a member that has a new address.
+    # Start a member that is down, unless it has a new address: the command `move-start` starts that
+    # one.
     if state.has_membership and instance.holds_member and not state.is_moving:
         restart_if_down(instance, state, run.options)
 

@@ -31,7 +31,8 @@ def install(sources: Mapping[str, str], version: str) -> bool:
         for name, source in sources.items():
             shutil.copyfile(source, programs / name)
             (programs / name).chmod(0o755)
-        # A package may have replaced the file in the meantime.
+        # Check the copy's version, because a package upgrade may have replaced the source in the
+        # meantime.
         if software.reported_version(programs / "etcd") != version:
             return False
         archive.install_release(programs.parent, paths.VERSIONS / version)

@@ -51,7 +51,7 @@ class Dnf:
 
     def offers(self, work: Path) -> list[packages.Offer]:
         """Return the versions that the repositories have. Raises Refusal."""
-        # Only dnf 4 ends each entry with a newline by itself.
+        # Put a newline into the format, because dnf 5 does not end an entry with one.
         found = _query(work, "--refresh", "--queryformat", "%{version}\n", _NAME)
         return [packages.Offer((_NAME,), each) for each in reversed(found) if each[0].isdigit()]
 
@@ -65,7 +65,8 @@ class Dnf:
                 packages.install_with_dnf(f"--exclude={_NAME}", *needed),
                 f"dnf could not install what {offer} requires",
             )
-        # The scriptlets of the new and of the former package would restart etcd.service.
+        # Disable the scriptlets: those of the new and of the former package would restart
+        # etcd.service.
         require(
             packages.install_with_dnf(
                 _config_without_hold(work), "--setopt=tsflags=noscripts", exact
@@ -131,7 +132,8 @@ def _config_without_hold(work: Path) -> str:
     text = _read()
     for line in reversed(_exclusions(text)):
         others = " ".join(each for each in _items(line) if not _matches(each, _NAME))
-        # An empty value would clear the exclusions of other lines and files.
+        # Delete the whole line if no other package remains in it. An empty value would clear the
+        # exclusions of other lines and files.
         text = text[: line.start(1 if others else 0)] + others + text[line.end() :]
     files.atomic_write(work / "dnf.conf", text.encode(_ANY_BYTES), 0o600)
     return f"--config={work}/dnf.conf"

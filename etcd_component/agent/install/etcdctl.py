@@ -125,7 +125,8 @@ def _run_forwarding_signals(argv: Sequence[str], desired: Mapping[str, str]) -> 
     """
     early: set[int] = set()
     for number in (signal.SIGINT, signal.SIGQUIT, *_ALSO_TO_THE_CHILD):
-        # Unlike an ignored signal, a handler is not inherited by the child.
+        # Catch the signal instead of ignoring it, because etcdctl would inherit an ignored signal,
+        # but not a handler.
         if signal.getsignal(number) is not signal.SIG_IGN:
             signal.signal(number, lambda number, _frame: early.add(number))
     with subprocess.Popen(argv, env=desired) as child:

@@ -49,7 +49,7 @@ def find_database(paths: Paths, state: NodeState) -> Path | None:
     current = data / "member" / _DATABASE
     if current.is_file():
         return current
-    # An unfinished restore or rejoin has moved the data aside.
+    # An unfinished restore or rejoin may have moved the data aside, so use the newest such copy.
     found = data.glob(f"member.before-*/{_DATABASE}")
     copies = (file for file in found if file.parents[1] in own_data.directories(paths, data))
     return max(copies, key=lambda copy: copy.stat().st_mtime, default=None)
@@ -71,7 +71,8 @@ def require_space(paths: Paths, source: Path) -> None:
     """Raise Refusal if the disk for a snapshot of this database file is missing or too full."""
     mounts.require(FINAL_SNAPSHOTS)
     place, size = host.existing_parent(FINAL_SNAPSHOTS), database_file.snapshot_size(source)
-    # This member stops first, so only the members of other clusters need a reserve.
+    # Leave free space only for the members of other clusters on that disk. This member needs none,
+    # because it stops before the snapshot is taken.
     spare = disk.floor_bytes(disks.members_on(place, without=paths.cluster))
     try:
         host.require_space("the final snapshot", place, size, "; no data was deleted", spare)

@@ -113,7 +113,8 @@ def _objection_to_leaving(paths: Paths, state: NodeState) -> str:
 def _is_listed(paths: Paths, state: NodeState) -> bool:
     """Return whether a peer lists the instance as a started member.
 
-    After an interrupted join, the member's own files do not show that it is one.
+    The peers are asked because after an interrupted join, the instance's own files do not show that
+    it is a member.
     """
     instance = Instance.find(paths)
     if instance is None or not instance.holds_member or state.has_left:
@@ -134,8 +135,8 @@ def _is_removed(paths: Paths, state: NodeState) -> bool:
 
 
 def _observe(paths: Paths, state: NodeState) -> guard.Guarded:
-    # A restore and a rejoin delete the membership file for a while. Without that file, a database
-    # shows that the instance is a member.
+    # A restore and a rejoin delete the membership file for a while. Without that file, count the
+    # instance as a member if it has a database.
     is_member = (
         state.has_joined
         if state.has_membership

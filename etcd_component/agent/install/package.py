@@ -47,7 +47,9 @@ class _Changes:
         self.installed = {*first_group(r"^installed:(.*)", text).split()}
         self.held = {*first_group(r"^held:(.*)", text).split()}
         if self.exist and not text:
-            # Releases 0.4 and 0.5 listed the user's packages instead, and earlier ones nothing.
+            # Releases 0.4 and 0.5 recorded only which packages were there before, and earlier
+            # releases recorded nothing. Assume that etcd-node installed and held all other packages
+            # of etcd.
             ours = {*manager.usual_names} - {*files.read_text(self._former).split()}
             self.installed = ours & {*manager.present()}
             self.held = {*self.installed}
@@ -90,7 +92,8 @@ def _install(manager: Apt | Dnf, changes: _Changes, version: str) -> None:
     with archive.working_directory() as work:
         offer = _choose(manager.offers(work), version)
     _keep_former_programs()
-    # The package may have files of this user, and the scriptlet that creates it may not run.
+    # Create the user etcd first. The package may have files that belong to that user, and the
+    # package's own script that creates the user may be disabled.
     service_account.make_user()
     present = {*manager.present()}
     changes.installed = (changes.installed & present) | ({*offer.names} - present)
@@ -101,7 +104,8 @@ def _install(manager: Apt | Dnf, changes: _Changes, version: str) -> None:
         with archive.working_directory() as work, _preserving_owner(paths.CONFIGURATIONS):
             manager.install(offer, work)
     finally:
-        # apt ends all holds of these packages, including the user's, even if it fails.
+        # Hold the packages again: apt ends their holds, including one set by the administrator,
+        # even if the installation fails.
         for name in _find_unheld(manager, manager.present()) & {*offer.names}:
             manager.hold(name)
     say(f"{offer} is installed and held")
@@ -131,7 +135,7 @@ def _keep_former_programs() -> None:
     """Replace the link to the package's programs with copies. Raises Refusal.
 
     When the package is upgraded, a member thus keeps its version until its planned restart, even if
-    it crashes before, and can go back to that version.
+    it crashes earlier. The copies also let the member return to that version.
     """
     version = software.reported_version(_ETCD)
     release = paths.VERSIONS / version
@@ -148,8 +152,8 @@ def _preserving_owner(directory: Path) -> Iterator[None]:
     try:
         yield
     finally:
-        # Restore the mode before the owner, so that a running etcd never loses access. It reads its
-        # certificate for every connection.
+        # Restore the mode before the owner, so that a running etcd never loses access to the
+        # directory. etcd reads its certificate there for every connection.
         directory.chmod(mode)
         os.chown(directory, user, group)
         files.synchronize(directory)

@@ -262,7 +262,8 @@ def _remove_unit(removal: _Removal) -> None:
         if dependent.needs_the_unit:
             warn(f"{dependent.cause}, so its next start will fail. Fix: " + dependent.fix)
     if removal.database and removal.data:
-        # Only a clean stop writes the last entries into the database.
+        # Stop etcd cleanly, so that it writes its last entries into the database, from which the
+        # final snapshot is made.
         shutdown.begin("stop", paths.unit, removal.data)
     elif removal.options.remove_data:
         # The data will be deleted, so kill etcd. A leader that stops cleanly spends seconds on a
@@ -308,7 +309,8 @@ def _remove_data(removal: _Removal) -> None:
 
 def _clear_snapshot_directory(removal: _Removal) -> None:
     paths = removal.paths
-    # A backup or a restore that was killed has left an unencrypted copy of the database there.
+    # Always delete the work directory: a killed backup or restore may have left an unencrypted copy
+    # of the database there.
     files.discard(paths.backup_work)
     if removal.options.remove_data:
         own_files.remove_snapshots(paths)
@@ -342,7 +344,8 @@ def _remove_what_is_shared(removal: _Removal) -> None:
     own_files.remove_claim(paths)
     former_files.reopen_etc()
     files.remove(PROGRAM)
-    # Do not wait for this lock: its holder may be waiting for a lock of this run.
+    # Delete the lock's file only if the lock is free. Waiting could deadlock, because its holder
+    # may be waiting for a lock of this run.
     locking.forget_if_free(RUN, "programs")
 
 

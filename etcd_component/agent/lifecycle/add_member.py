@@ -76,11 +76,13 @@ def add(
         _remove_abandoned_learners(run, instance, session, members)
         _add_learner(run, instance, session)
     listed = admission.initial_cluster(session.members(), instance.name, instance.peer_urls)
-    # A founder that starts after the others have formed the cluster is a voter from the beginning.
+    # Hide the new learner from Patroni. Skip that for a founder (a voter of the initial cluster)
+    # that starts late: it is a voter from the beginning.
     if not (former and former.is_voter and decision is admission.Admission.COMPLETE):
         learner.hide_until_promotion(run, instance)
     bootstrap.prepare(run, instance, EXISTING, listed)
-    # The member first receives all data from the others.
+    # The member is not ready until it has received all data from the others, so watch and report
+    # its progress.
     watch = learner.LearnerWatcher(instance, client, session).check
     readiness.start_member(run, instance, client, run.waits.join, watch)
     if learner.must_be_promoted(run, instance, client):
@@ -160,7 +162,7 @@ def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) ->
     end = time.monotonic() + seconds
     await_turn = partial(_await_turn, instance, session, run.options.peers, end)
     problem = f"member add {instance.name} failed"
-    # AlreadyExists: an earlier request succeeded, but its response was lost.
+    # Ignore AlreadyExists, which means that an earlier request succeeded but its response was lost.
     with refusing(ApiError, problem), contextlib.suppress(AlreadyExists):
         membership.change(session, instance, seconds, "add", body, before=await_turn)
     progress(f"{instance.name}: added as a learner")
@@ -183,8 +185,8 @@ def _await_turn(instance: Instance, session: Session, declared: str, end: float)
         if (learners, ahead) != before:
             before, since = (learners, ahead), now
         if len(learners) < allowed:
-            # Wait only for a limited time, since an instance that is ahead may not be joining at
-            # all.
+            # Let the instances whose URLs sort before ours join first. Wait only for a limited
+            # time, since they may not be joining at all.
             if now - since >= _TURN * ahead:
                 return
         else:

@@ -102,10 +102,10 @@ def began_with_others(instance: Instance, state: NodeState, founders: str) -> bo
 def await_others(
     run: Run[JoinOptions], instance: Instance, client: EtcdClient, founders: str
 ) -> bool:
-    """Start a founder and wait for the others. Returns whether it is ready.
+    """Start a founder, wait for the others, and return whether this founder is ready.
 
-    If other founders have not started, it returns false and etcd keeps running: the step that
-    starts them may be waiting for this one to finish.
+    If other founders have not started, return False and leave etcd running. Waiting longer would
+    not help: the Pulumi step that starts them may be waiting for this step to finish.
     """
     watch = _founder_watch(run, instance, client, founders)
     try:

@@ -71,7 +71,8 @@ def _prepare(run: Run[JoinOptions], instance: Instance, session: Session) -> Non
     takeover.prepare_if_pending(run, instance, node_state.read(instance.paths), session)
     state = node_state.read(instance.paths)
     if former_peers := state.peers_when_left:
-        # The cluster may have members that the command line does not declare.
+        # Restore the peers that the member knew when it left. The cluster may have members that the
+        # command line does not declare.
         markers.note_peers(instance.paths, former_peers)
     returning.stop_for_rejoin(instance, state, run.options)
 
@@ -80,7 +81,8 @@ def _note_done(run: Run[JoinOptions], instance: Instance, state: NodeState) -> N
     """Record the counters of this update, so that a repetition neither rejoins nor restores."""
     rejoin.note_done(run, instance, state)
     if not state.is_past_restore(run.options.restored):
-        # It has joined the restored cluster, and must not count as a member of the former one.
+        # The member has joined the restored cluster. Record the restore as done, so that the member
+        # does not count as one that missed it.
         markers.note_restore_done(instance.paths, run.options.restored)
     restore_progress.forget_finished(instance.paths, state)
     restore_progress.discard_remains(instance, state)
@@ -106,8 +108,8 @@ def _decide(
             time.sleep(_PAUSE)
         state = node_state.read(instance.paths)
         if decision in {JoinStep.ASK_PEERS, JoinStep.WAIT}:
-            # Check for a split brain first, so that a side which stops meanwhile is not in the
-            # reports.
+            # Check for a split brain before querying the peers. In the other order, a side of the
+            # split could stop in between, and would still be reported as a cluster to join.
             split = split_brain.objection_to_join(instance, run.options.peers)
             known = returning.peers_to_join(instance, state, run.options.peers)
             reports = peers.observe(session.client, known)

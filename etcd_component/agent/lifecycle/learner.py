@@ -86,7 +86,8 @@ class LearnerWatcher:
         now = time.monotonic()
         if now >= self._wake_at:
             self._is_woken = True
-            # etcd may have become ready since the caller looked.
+            # Restart etcd only if it is still starting: it may have become ready since the caller's
+            # last check.
             if systemd.show(self._instance.paths.unit).is_starting:
                 systemd.restart_without_waiting(self._instance.paths.unit)
             return
@@ -164,7 +165,8 @@ def promote(run: Run[JoinOptions], instance: Instance, session: Session) -> Inst
             instance = peer_port.finish_change(instance, session)
         _request_promotion(instance, session, own.id)
     except BaseException:
-        # This includes the time limit of the run, and the signal that ends it.
+        # Hide the learner again after any failure, including the run's time limit and a signal that
+        # ends the run.
         _hide_again(instance, client, members)
         raise
     client_url.end_hiding(instance.paths)
@@ -197,8 +199,9 @@ def _is_listed_as_voter(instance: Instance, client: EtcdClient, members: Sequenc
 def _hide_again(instance: Instance, client: EtcdClient, members: Sequence[Member]) -> None:
     """Hide a learner whose promotion has failed, and restart it if Patroni could pick it.
 
-    The promotion may have succeeded although its answer was lost. A voter is left running, and
-    keeps its real URL. The other voters are asked too, because they may know of it first.
+    The promotion may have succeeded although its answer was lost. The member is then a voter, so it
+    is left running with its real URL. The other voters are asked too, because they may learn of the
+    promotion before the member does.
     """
     paths, seen = instance.paths, _find_own_entry(instance, client)
     try:
@@ -207,11 +210,12 @@ def _hide_again(instance: Instance, client: EtcdClient, members: Sequence[Member
             return
         client_url.hide(paths)
         unit = systemd.show(paths.unit)
-        # A process that is still starting may yet announce the real URL.
+        # Restart etcd if it advertises the real URL, or is still starting and may yet do so.
         if unit.is_starting or (unit.is_active and not (seen and seen.is_hidden)):
             systemd.restart_without_waiting(paths.unit)
     except (Refusal, OSError) as error:
-        # The error of the promotion matters more, so this one must not replace it.
+        # Only print this error, so that it does not replace the more important error of the
+        # promotion.
         problem = "{name} could not be hidden from Patroni again: {error}"
         complain(Text(problem, name=instance.name, error=error))
 

@@ -44,7 +44,8 @@ def run(run: Run) -> None:
     paths, state = run.paths, node_state.read(run.paths)
     if not _may_be_member(paths, state):
         if state.has_left and not config_file.is_composed(paths, state):
-            # The last run was interrupted just before its end.
+            # The last run was interrupted after it recorded that the member has left, so finish its
+            # cleanup.
             markers.forget_attempt(paths)
             config_file.compose_if_configured(paths)
         say(f"cluster {paths.cluster} has no member on this machine")
@@ -113,7 +114,8 @@ def _observe_peers(
         # Record the peers, so that an empty list means that there are no other members.
         remember_peers(instance, state, client)
         state = node_state.read(paths)
-    # Until it has joined, it also knows the members that it was to bootstrap with or to join.
+    # If the member has not finished joining, also ask the members that it was to bootstrap with or
+    # to join.
     known = instance.known_peers("" if state.has_joined else state.initial_cluster)
     if not answers or not (voters or state.has_joined):
         listed = [member for peer in known for member in client.members_or_none(peer.url) or ()]
@@ -211,6 +213,7 @@ def _stop(instance: Instance) -> None:
     systemd.turn_off(paths.unit)
     if instance.real.is_dir():
         data_owner.write(instance, left=time.strftime("%Y-%m-%d"))
-    # Write the marker after the owner file, because a repeated run ends when it finds the marker.
+    # Record that the member has left only after the owner file is written. A repeated run that
+    # finds this record ends early, and would not write the owner file.
     markers.note_left(paths, node_state.known_peers(paths))
     config_file.compose_if_configured(paths)

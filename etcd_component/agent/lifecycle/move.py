@@ -51,7 +51,8 @@ def begin(run: Run[MoveOptions]) -> None:
     if not instance.holds_member:
         say(f"{instance.name}: has no data, and rejoins at {instance.new_peer_url}")
         return
-    # Later in this update, `join` gives up a restore that has not stopped the member yet.
+    # Ignore a restore that has not stopped the member yet, because `join` gives it up later in this
+    # update.
     ending = () if state.is_stopped_for_restore else (Operation.RESTORE,)
     denial = f"{instance.name} cannot move"
     if reason := conflicts.objection(state, Operation.MOVE, denial, ending):
@@ -64,7 +65,7 @@ def begin(run: Run[MoveOptions]) -> None:
         next_start.require_none(instance, next_start.find_data_obstacles(instance))
     _stop(run, instance)
     _refuse_copy(instance, state)
-    # Data that was copied here may belong to another user.
+    # Set the owner of the data, because data that was copied here may belong to another user.
     data_directory.prepare(instance)
     markers.end_port_change(paths)
     relay.install(paths, run.options.peers)
@@ -95,7 +96,8 @@ def _is_moving(run: Run[MoveOptions], instance: Instance, state: NodeState) -> b
 
     Raises Refusal if the data has disappeared during the move.
     """
-    # A restore has made it a new member, which the cluster knows at no address.
+    # If a restore has reset the member, the cluster does not know it at any address. There is then
+    # nothing to move, so end the move.
     is_new = not (instance.holds_member or state.has_joined)
     if state.is_moving and is_new:
         _end(instance.paths)
@@ -134,7 +136,8 @@ def _refuse_copy(instance: Instance, state: NodeState) -> None:
     has a certificate with its name. No answer is the usual case, and lets the move go on.
     """
     former = state.moved_from
-    # After an interrupted change of the peer port, the original still listens on the listed port.
+    # Also try the port in the last known member list. After an interrupted change of the peer port,
+    # etcd at the former address still listens on that one.
     listed = (each.peer_url for each in state.members_seen if each.name == instance.name)
     ports = dict.fromkeys(urlsplit(url).port for url in (instance.peer_url, *listed))
     if not any(

@@ -31,7 +31,8 @@ def finish_change(instance: Instance, session: Session) -> Instance:
     """
     if not node_state.former_peer_url(instance.paths):
         return instance
-    # The member answers at the new URL, but the cluster may still list the former one.
+    # The member answers at the new URL, but the cluster may still list the former one. Swap the
+    # two, so that requests go to the new URL and the member's entry is found by either.
     listening = replace(instance, peer_url=instance.new_peer_url, new_peer_url=instance.peer_url)
     _update_member_list(listening, session, instance.new_peer_url)
     markers.end_port_change(instance.paths)

@@ -170,8 +170,8 @@ def _has_corruption_alarm(instance: Instance, session: Session) -> bool:
     own = instance.find_own_entry(session.members())
     with refusing(ApiError, f"{instance.name}: the alarms cannot be read", "No changes were made"):
         alarms = session.alarms()
-    # etcd raises the alarm for member 0 if it does not know whose data is wrong; with etcd_rejoin,
-    # a person has decided that it is this member's.
+    # etcd raises the alarm for member 0 if it does not know whose data is wrong. Count that alarm
+    # as this member's, because a person has set `etcd_rejoin` on this member.
     return own is not None and any(
         alarm.kind == CORRUPT and alarm.member_id in {own.id, 0} for alarm in alarms
     )
@@ -226,13 +226,14 @@ def set_data_aside(
         _warn_of_unreplicated_writes(instance, reference, last_crash.text)
     copy = data_directory.new_copy_path(instance.data, LABEL)
     markers.begin_rejoin(paths, run.options.rejoin, copy)
-    # It has been a member, even if the bootstrap was interrupted before that was recorded.
+    # Record that the instance has been a member, in case its bootstrap was interrupted before that
+    # was recorded. Without its data, it must not bootstrap again.
     if not state.has_joined:
         config_file.write_joined(instance, state)
     doing("moving the data aside")
     if turn:
         turn.confirm()
-        # It must stop even if no data is left to move.
+        # Stop etcd explicitly, because it must stop even if no data is left to move.
         systemd.stop(paths.unit)
     is_kept = data_directory.set_aside(instance.data, paths, LABEL, copy)
     moved = f"its data was moved to {copy}, and " if is_kept else ""
@@ -315,7 +316,7 @@ def await_room_for_learner(
     learners = blocking(members)
     if not learners or _has_corruption_alarm(instance, session):
         return
-    # The same update may be promoting a declared learner.
+    # Wait if a declared learner is in the way, because the same update may be promoting it.
     if managed := [each.label for each in learners if not admission.is_unmanaged(each, declared)]:
         progress(f"{instance.name}: waiting; {', '.join(managed)} must become a voter first")
         for _ in attempts(run.waits.add):

@@ -41,7 +41,8 @@ def resume(run: Run[JoinOptions], instance: Instance, state: NodeState, session:
         if not bootstrap.await_others(run, instance, session.client, founders):
             return
     else:
-        # The last run may have been interrupted while it was joining.
+        # The last run may have been interrupted during the join. In that case, watch the member and
+        # restart it if it is stuck.
         watcher = learner.LearnerWatcher(instance, session.client, None)
         watch = None if state.has_joined else watcher.check
         if state.was_joining:

@@ -109,7 +109,8 @@ class Rollout:
         require_peer_names(paths, state)
         learner.end_hiding_before_rollout(self.instance, state, self.client)
         if self.run.options.repair:
-            # All files have been restored by now.
+            # The earlier steps of this update have restored all files, so record the repair as
+            # done.
             markers.note_repair_done(paths, self.run.options.repair)
         if self._waits_for_new_ca(state):
             return
@@ -156,8 +157,8 @@ class Rollout:
             drift.is_unchanged(paths, "config", "tls")
             or start.repair_is_requested(state, self.run.options)
         ):
-            # Refuse: if this update succeeded, no later one would restart the member with the
-            # declared files.
+            # Refuse instead of warning. After a success, Pulumi would take the declared files as
+            # rolled out, and no later update would restart the member with them.
             refuse(
                 Text(
                     "{name} is not restarted: the files on this machine belong to an earlier"

@@ -34,7 +34,7 @@ _AGAIN = "Run `pulumi up` again"
 def ensure(run: Run[PeerOptions], instance: Instance, session: Session) -> None:
     """Make etcd accept the password on standard input, at a running voter. Raises Refusal."""
     root = session.credentials.desired
-    # After an interrupted reset, the member may still be starting.
+    # Wait until the member is ready, because after an interrupted reset it may still be starting.
     readiness.start_member(run, instance, session.client, run.waits.start)
     if _log_in(instance, session, root) is not None:
         return

@@ -156,7 +156,8 @@ def _try_certificate(instance: Instance, client: EtcdClient, peers: Iterable[Mem
             client.text(url, "/version")
         except (ConnectionRefused, ConnectTimeout):
             continue
-        # With TLS 1.3, a rejection may arrive as a closed connection.
+        # With TLS 1.3, a rejected certificate may show as a closed connection, so refuse for that
+        # too.
         except (HandshakeFailed, ConnectionLost) as error:
             refuse(
                 Text(

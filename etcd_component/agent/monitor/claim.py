@@ -36,8 +36,8 @@ def authorize(run: Run[Options]) -> Verdict:
     """Decide whether the command may run on this machine."""
     options = run.options
     removal = options if isinstance(options, RemovalOptions) else RemovalOptions()
-    # The configuration directory proves nothing: an uninstall keeps it if an administrator has put
-    # files there.
+    # Look for the monitor's own files, not for its configuration directory. An uninstall keeps that
+    # directory if an administrator has put files there.
     is_there = OWNER.exists() or DATA.exists() or bool(own_files.names())
     return decide(
         Holding(is_there, read_value(OWNER), read_value(DATA)),
@@ -57,7 +57,7 @@ def run(run: Run[PlaceOptions]) -> None:
         preflight.run(run)
     except Refusal:
         if not CONFIGURATION.is_dir():
-            # If the preflight fails, nothing is left on the machine.
+            # Delete the lock file too, so that a failed preflight leaves nothing on the machine.
             locking.forget(RUN, "monitor")
         raise
     install_program.install(PROGRAM)

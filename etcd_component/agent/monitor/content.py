@@ -52,7 +52,8 @@ def run(run: Run[FilesOptions]) -> None:
     make_user(USER, "etcd-monitor")
     for name, text in desired.items():
         _put(name, text, kind)
-    # Removes the targets and keys of deleted clusters.
+    # Remove the files of this kind that were not sent, such as the targets and keys of deleted
+    # clusters.
     outdated = {
         name for name in installed - desired.keys() if name.split("/")[0] in own_files.FOLDERS[kind]
     }
@@ -111,7 +112,8 @@ def _own_data_directory(data: Path) -> None:
     files.atomic_write(DATA, f"{data}\n")
     files.atomic_write(REAL_DATA, f"{real}\n")
     data_directory.make(real, MADE_PARENT, USER)
-    # Another user owns the directory and could have put a link here. O_EXCL does not follow links.
+    # The monitor's user owns the directory and could have put a symbolic link here. So create the
+    # file with O_EXCL, which does not follow links.
     with contextlib.suppress(FileExistsError):
         os.close(os.open(real / MARK, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644))
     files.synchronize(real)

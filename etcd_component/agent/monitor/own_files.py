@@ -37,8 +37,8 @@ def record(installed: Collection[str]) -> None:
 
 def remove(unwanted: Collection[str]) -> None:
     """Delete installed files, and the folders inside `FOLDERS` that this leaves empty."""
-    # Delete scrape.yml last. Without a list, a run after an interruption needs it to find the other
-    # files.
+    # Delete scrape.yml last. Releases up to 0.5 kept no list of the installed files, so a run after
+    # an interruption needs scrape.yml to find the other files.
     for name in sorted(unwanted, key=lambda name: name == "scrape.yml"):
         files.remove(CONFIGURATION / name)
         folders = list(PurePosixPath(name).parents)[:-2]

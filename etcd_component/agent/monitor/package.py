@@ -31,7 +31,7 @@ def available_version() -> str:
     if version := _installed_version() or _offered_version():
         return version
     doing("asking apt-get for victoria-metrics")
-    # Updates only the package lists, which a new machine does not have.
+    # Fetch the package lists, which a new machine lacks. This installs nothing.
     packages.run("apt-get", "update")
     return _offered_version()
 
@@ -61,7 +61,8 @@ def run(_: Run[Options]) -> None:
     if here and whole and not INSTALLING.exists():
         say(f"VictoriaMetrics {here} is already installed")
         return
-    # A service of that name that is in use already is somebody else's, and stays as it is.
+    # Write the marker that has the package's service disabled below, unless a service of that name
+    # is already in use. Such a service is somebody else's, and must stay as it is.
     if unit_names.observe(_SERVICE).use is not NameUse.TAKEN:
         files.atomic_write(INSTALLING, "")
     with tempfile.TemporaryDirectory(prefix=".apt-", dir=CONFIGURATION) as work:

@@ -187,8 +187,8 @@ def _unit_findings() -> Iterator[MachineFinding]:
 
 def _disk_findings(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[MachineFinding]:
     free = host.free_mib(host.existing_parent(real))
-    # Do not block an installed monitor: its change, such as a shorter retention, may fix a full
-    # disk.
+    # Require free space only for a new monitor. An update of an installed one, such as a shorter
+    # retention, may be what fixes a full disk.
     if not ours and free < _FREE_MIB:
         yield MachineFinding(
             f"only {free} MiB are free for {options.data}",
