@@ -41,7 +41,7 @@ _ATTEMPTS = 3
 _PAUSE = 0.3
 SYNCHRONISE = "Synchronise the clocks with chrony or systemd-timesyncd, and run `pulumi up` again"
 _OUT_OF_DATE = "certificate expired"
-"""Go sends this TLS alert for a certificate that is not valid yet, too."""
+"""The TLS alert that Go sends for a certificate that has expired or is not valid yet."""
 
 
 def await_validity(directory: Path) -> None:
@@ -62,7 +62,8 @@ def await_validity(directory: Path) -> None:
                 synchronise=SYNCHRONISE,
             )
         )
-    # Do not wait for a CA that becomes valid much later: it may be trusted long before it signs.
+    # Do not wait for a CA that becomes valid much later: a CA may be added to the bundle long
+    # before it signs any certificate.
     soon = [wait for wait in _seconds_until_valid(directory / "ca.crt") if wait <= CLOCK_SECONDS]
     if (wait := max([own, *soon])) > 0:
         doing("waiting for the new certificate to become valid")
@@ -167,7 +168,7 @@ def _members_to_check(instance: Instance) -> list[Peer]:
 
 def _connect(pki: Path, url: str) -> ApiError | None:
     """Connect with the files in `pki`. Return the error, or None if the member accepts them."""
-    # A new client each time: a connection that is already open proves nothing.
+    # Use a new client each time: certificates are checked only when a connection is opened.
     try:
         EtcdClient(pki, _SECONDS).text(url, "/version")
     except ApiError as error:
@@ -202,8 +203,8 @@ def rejection_reason(present: Path, new: Path, url: str, *, drops: bool) -> ApiE
         if _is_out_of_date(error):
             break
         time.sleep(_PAUSE)
-    # The new files are not the cause if the current ones fail too, or if the new ones work now
-    # because the member was fixed in the meantime.
+    # Report no rejection if the current files fail too, or if the new ones work now because the
+    # member was fixed in the meantime. In both cases the new files are not the cause.
     if not drops and (_connect(present, url) or not _connect(new, url)):
         return None
     return error

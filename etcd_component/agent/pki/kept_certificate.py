@@ -26,7 +26,8 @@ def read(paths: Paths, state: NodeState) -> dict[str, str]:
     pairs = [(paths.pki / "server.crt", paths.pki / "server.key")]
     record = state.adoption
     if record and record.cert_file:
-        # Until the switch, the former tool may renew its files.
+        # Until the switch to our unit, the tool that managed the member before may renew its
+        # certificate. So prefer that tool's files until then.
         former = Path(record.cert_file), Path(record.key_file)
         pairs.insert(0 if record.awaits_switch else 1, former)
     for certificate, key in pairs:

@@ -72,8 +72,8 @@ def run(run: Run[TlsOptions]) -> None:
         # Switching one link replaces the certificate and its key together.
         files.replace_link(paths.pki, new.name)
     except BaseException:
-        # An incomplete directory is useless and takes space. If the run was interrupted just after
-        # the switch, the directory is in use and is kept.
+        # Delete the new directory, which may be incomplete. If the run was interrupted just after
+        # the link was switched, the directory is in use, and `_discard_unused` keeps it.
         _discard_unused(paths, [new])
         raise
     _discard_unused(paths, former)

@@ -60,7 +60,7 @@ def required_mounts(subject: Subject) -> Iterator[MachineFinding | MachineWarnin
         return
     is_member = subject.is_ours and subject.state.has_membership
     if is_member and not subject.options.adopt:
-        # Only warn, because the step that runs this check also installs the guard that keeps etcd
+        # Only warn, because the step that runs this check also installs the agent, which keeps etcd
         # from starting without its disk. The later steps that need the disk refuse to run.
         yield MachineWarning(str(missing))
     else:

@@ -29,7 +29,8 @@ def programs(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
     """
     if not _is_enforcing():
         return
-    # Before version 1.1, all rules were in one file.
+    # Before fapolicyd 1.1, all rules were in fapolicyd.rules. Later versions compile rules.d into
+    # compiled.rules.
     rules = _read("fapolicyd.rules") or _read("compiled.rules")
     has_folder = not (CONFIGURATION / "fapolicyd.rules").exists()
     trusted = _read("fapolicyd.trust", "trust.d/*")
@@ -49,8 +50,8 @@ def programs(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
         add=Manual(Action.OTHER, f"add {lines} to {CONFIGURATION}/{place}", name),
         restart=Command("systemctl restart fapolicyd", name),
     )
-    # An adopted member has run another etcd program so far, so a running member does not prove that
-    # ours may run.
+    # Fail the preflight for an adopted member, as for a new one. It has run another etcd program so
+    # far, which does not prove that ours may run.
     if etcd in denied and (subject.is_adopted or not subject.has_joined):
         yield MachineFinding(f"{problem}, so etcd would not start", fix)
     else:

@@ -88,7 +88,8 @@ def path_permissions(subject: Subject) -> Iterator[MachineFinding]:
     """Check that the user etcd can enter all directories on the paths that it needs."""
     ways = {target: host.visited_paths(target) for target in (subject.paths.etc, VERSIONS)}
     if not any(hidden_data_directory(subject)):
-        # The data directory itself will belong to this user.
+        # Check only the path to the data directory: the installation gives the directory itself to
+        # the user etcd.
         ways[subject.data] = [
             path for path in host.visited_paths(subject.data) if Path(path) != subject.real
         ]

@@ -29,7 +29,7 @@ class _Caller(NamedTuple):
     name: str
     ports: Sequence[int]
     host: str = ""
-    """Its name or address; empty if the stack does not know it."""
+    """The caller's host name or address; empty if the stack does not know it."""
 
 
 def own_ports(subject: Subject) -> Iterator[MachineWarning]:
@@ -80,7 +80,7 @@ def _warn_of_blocked_callers(
     groups: dict[tuple[Block, bool], dict[str, str]] = {}
     for caller in callers:
         blocks = [(each, block_of(each, caller.ports)) for each in _origins(caller.host, own)]
-        # etcd tries all addresses of a name, so one open path is enough.
+        # etcd tries all addresses of a name, so do not warn if the firewall admits any one of them.
         is_admitted = any(block is None for _, block in blocks)
         for origin, block in blocks:
             if block and not is_admitted:
@@ -107,7 +107,8 @@ def _origins(caller: str, own: str) -> Iterator[PacketOrigin]:
     sources = resolver.look_up(caller) if caller else [""]
     for advertised in (own and resolver.look_up(own)) or [""]:
         family = "ipv6" if ":" in advertised else "ipv4"
-        # Behind NAT, the packets arrive for another address.
+        # Behind NAT, the packets arrive for another address than the advertised one. Treat the
+        # destination as unknown then.
         destination = advertised if advertised in here else ""
         for source in sources or ():
             if not source or ((":" in source) == (":" in advertised) and source not in here):

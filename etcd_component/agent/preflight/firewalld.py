@@ -59,7 +59,7 @@ class _Verdict(NamedTuple):
     accepts: bool
     section: _Section
     priority: int = 0
-    """The priority that a new rich rule in that zone or policy needs in order to come first."""
+    """The priority that a new rich rule in `section` needs to precede the matching rule."""
 
 
 class _Configuration:

@@ -33,10 +33,10 @@ class Block(NamedTuple):
     """The ports that a firewall closes to one origin, and how to open them to that origin alone."""
 
     summary: str
-    """Such as "ufw closes port 2380"."""
+    """The problem in words, such as "ufw closes port 2380"."""
     command: str
     first: str = ""
-    """What the operator must do before the command can work."""
+    """What the operator must do before `command` can work; empty if nothing."""
 
 
 def contains(addresses: str, address: str) -> bool:

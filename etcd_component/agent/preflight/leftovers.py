@@ -50,7 +50,8 @@ def user(_subject: Subject) -> Iterator[MachineFinding]:
         numbers["group"] = grp.getgrnam(SERVICE_USER).gr_gid
     for what, number in numbers.items():
         if number == 0:
-            # usermod refuses while root has processes, and `userdel -r` may delete root's home.
+            # Advise editing the account files by hand: usermod refuses while root has processes,
+            # and `userdel -r` may delete root's home.
             editor = "vipw" if what == "user" else "vigr"
             yield MachineFinding(
                 f"the {what} {SERVICE_USER} has the ID 0, so etcd would run with root's privileges",

@@ -224,7 +224,8 @@ def exporter_port(subject: Subject) -> Iterator[MachineWarning]:
 def holder_of_exporter_port(paths: Paths, port: int) -> str:
     """Return what listens on a port, other than this cluster's exporter; empty if nothing does."""
     unit = f"{EXPORTER.unit(paths)}.socket"
-    # systemd itself listens on the port of a socket unit.
+    # If our socket unit is active on this port, the listener is systemd itself, which is no
+    # conflict.
     if f":{port}\n" in files.read_text(paths.unit_file.with_name(unit)) and systemd.is_active(unit):
         return ""
     holder = host.holder_of_port(port, f"{EXPORTER.unit(paths)}.service")

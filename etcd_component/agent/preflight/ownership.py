@@ -152,7 +152,8 @@ def _data_of_another(subject: Subject) -> Iterator[MachineFinding]:
     options, lines = subject.options, data_owner.read(subject.real)
     held = subject.held
     if subject.is_occupied and names_instance(lines, held.cluster, held.name, held.owner):
-        # Already reported: that instance uses the machine, and this is its data.
+        # The data belongs to the instance that occupies this machine. The check `holder` reports
+        # that instance, so add no second finding.
         return
     has_member = (subject.real / "member").is_dir()
     owner = options.owner or subject.held.owner

@@ -35,7 +35,7 @@ class Subject:
     """An instance that is to run on this machine."""
 
     options: PreflightOptions
-    """Its name, address, ports and data directory."""
+    """The instance's declared name, address, ports and data directory."""
     paths: Paths
     state: NodeState
     real: Path
@@ -49,9 +49,9 @@ class Subject:
     differs_from_claim: bool = False
     """Whether the address, a port or the data directory is not the claimed one."""
     is_corrected: bool = False
-    """Whether these options correct a failed attempt of the same instance.
+    """Whether the options correct a failed attempt to install the same instance.
 
-    The attempt had other settings, and no cluster depends on it.
+    That attempt had another address, port or data directory, and no cluster depends on its data.
     """
 
     @classmethod

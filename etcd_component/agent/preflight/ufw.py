@@ -71,7 +71,8 @@ def rules(port: int) -> list[UfwRule]:
 
 def ssh_limit() -> str:
     """Return a warning if ufw limits the rate of SSH connections, and otherwise nothing."""
-    # The first matching rule counts, so an earlier `allow` is taken as the exception.
+    # ufw applies the first matching rule. If an `allow` precedes the `limit`, assume that it
+    # exempts the machine that runs Pulumi, and do not warn.
     actions = [rule.action for rule in rules(_SSH)] if is_on() else []
     if next((each for each in actions if each in {"allow", "limit"}), "") != "limit":
         return ""
@@ -92,8 +93,8 @@ def block(origin: PacketOrigin, ports: Sequence[int]) -> Block | None:
         return None
     listed = ",".join(map(str, closed))
     rule = f"allow proto tcp from {SOURCE} to any port {listed}"
-    # The new rule must come before the rules that may match. If the source is unknown, that is any
-    # rule for the port.
+    # The new rule must come before the rules that may match, so prepend it if there are any. If the
+    # source is unknown, any rule for the port may match.
     earlier = [
         each for port in closed for each in (matching[port] if origin.source else rules(port))
     ]

@@ -186,7 +186,8 @@ def last_words(lines: Iterable[str]) -> str:
         elif _REPAIR_WARNING.search(line):
             repair_error = _value(line, "error")
         elif _FATAL.search(line) or _ERROR.search(line):
-            # Keep this message instead of the panic that follows it, which has fewer details.
+            # Set `is_known`, so that the Go panic that follows, which has fewer details, does not
+            # replace this message.
             error = _value(line, "error")
             if _REPAIR_FAILED in line and _MACHINE.search(repair_error):
                 error = repair_error

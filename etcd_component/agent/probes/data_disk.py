@@ -71,8 +71,8 @@ def _listing_error(data: Path, way: list[str]) -> str:
     for directory in (data, data / "member/wal", data / "member/snap"):
         way.extend(host.iter_visited_paths(directory))
         try:
-            # On a network file system, statvfs always reaches the server, while a listing may be
-            # cached.
+            # Call statvfs too: on a network file system it always reaches the server, while a
+            # listing may be cached.
             os.statvfs(directory)
             next(directory.iterdir(), None)
         except OSError as error:

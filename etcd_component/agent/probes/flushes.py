@@ -48,8 +48,9 @@ def observe(target: ProbeTarget) -> Flushes:
             return Flushes(more, took)
         count, seconds = count + more, seconds + took
         is_flushing = calls.sample()
-        # A flush that has just ended shows in neither the metrics nor the system calls, so a member
-        # that was once seen flushing is not idle.
+        # A flush that has just ended is no longer in a system call, and may not be in the metrics
+        # that were read before. The member would look idle, so never count it as idle once it was
+        # seen flushing.
         is_idle = is_idle and not is_flushing and not count
         if not (unit.is_active or is_flushing) or (is_idle and time.monotonic() - begun >= _ENOUGH):
             break
@@ -81,7 +82,7 @@ class _Log:
             (metric_in(self._metrics, name) or 0) - (metric_in(before, name) or 0)
             for name in (f"{_HISTOGRAM}_count", f"{_HISTOGRAM}_sum")
         )
-        # The counters fall if etcd has restarted in between.
+        # The counters fall if etcd has restarted between the two readings. Report no flushes then.
         return (int(count), seconds) if count > 0 else (0, 0.0)
 
     def _append(self, *, is_learner: bool) -> None:
@@ -119,6 +120,7 @@ class _Calls:
                 call = files.read_text(thread / "syscall")
                 descriptor = int(first_group(r"^\d+ (0x[0-9a-f]+)", call) or "-1", 16)
                 if files.link_target(self._process / f"fd/{descriptor}").endswith(".wal"):
-                    # The thread's count of writes tells one long call from many short ones.
+                    # Include the thread's `io` file, whose counters change with each write. Many
+                    # short calls then differ between samples, and are not taken for one long call.
                     calls.append((thread.name, call, files.read_text(thread / "io")))
         return calls

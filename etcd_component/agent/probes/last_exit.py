@@ -82,6 +82,7 @@ def read(events: Iterable[tuple[float, str]], now: float) -> EtcdExit:
                 else EtcdExit(SIGNALLED, name, age)
             )
         elif _SUCCESS.search(message):
-            # systemd logs no exit status for a clean exit, and does not start etcd again.
+            # systemd logs no exit status for a clean exit, and does not start etcd again. Record
+            # the exit from its message of success.
             last = EtcdExit(EXITED, "0 or on a signal such as TERM", age)
     return last

@@ -55,8 +55,8 @@ def observe(target: ProbeTarget) -> Network:
         peers = [Peer(each.label, each.peer_url) for each in others]
         clients = [Peer(each.label, each.client_url) for each in others if each.client_url]
     else:
-        # Only the peer URLs are known. Assume that a member with our peer port has our client port
-        # too.
+        # Without a member list, only the peer URLs are known. Assume that a member which uses the
+        # same peer port as this one also uses the same client port.
         peers = [*target.peers, *([Peer(target.name, target.peer_url)] if is_settled else [])]
         alike = (each for each in target.peers if urlsplit(each.url).port == ports[0])
         clients = [Peer(each.name, f"{each.url.rpartition(':')[0]}:{ports[1]}") for each in alike]

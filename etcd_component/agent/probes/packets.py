@@ -108,7 +108,9 @@ def _largest_answered(
         end = time.monotonic() + wait
         while largest < max(sizes) and (left := end - time.monotonic()) > 0:
             if select.select([raw], [], [], left)[0]:
-                # The socket gets a copy of all TCP from that address, for IPv4 with its header.
+                # The raw socket receives every TCP packet from that address, so recognise the
+                # replies by their ports. An IPv4 packet begins with its IP header, which is
+                # skipped.
                 packet = raw.recv(64)
                 start = 4 * (packet[0] & 15) if raw.family == socket.AF_INET else 0
                 largest = max(largest, sent.get(packet[start : start + 4], 0))
@@ -123,7 +125,8 @@ def _send(
     reserved.bind((source, 0))
     ports = struct.pack("!HH", reserved.getsockname()[1], port)
     header = ports + os.urandom(4) + struct.pack("!IBBH", 0, _TCP_HEADER << 2, _SYN, 65535)
-    # The checksum covers the addresses, the protocol and the length. Zeros add nothing to it.
+    # The TCP checksum also covers the addresses, the protocol and the length. The padding is left
+    # out, because zeros add nothing to the sum.
     covered = b"".join(socket.inet_pton(raw.family, each) for each in (source, address))
     covered += struct.pack("!HH", socket.IPPROTO_TCP, _TCP_HEADER + padding) + header
     checksum = -int.from_bytes(covered, "big") % 0xFFFF

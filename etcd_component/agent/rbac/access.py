@@ -46,8 +46,9 @@ def run(run: Run[AccessOptions]) -> None:
     if not session.token:
         state = node_state.read(instance.paths)
         if state.was_adopted:
-            # Recreate root: etcd never accepts a password for a user that another tool has created
-            # without one. That would only show once authentication is on, when it is too late.
+            # Recreate root: another tool may have created it without a password, and etcd never
+            # accepts a password for such a user. Root's login would then fail only once
+            # authentication is on, when it is too late.
             session.call_with_retries("auth/user/delete", {"name": "root"}, NotFound)
         _make_root(session, enable=not run.options.auth_off)
         if run.options.auth_off:
@@ -101,9 +102,10 @@ def _make_root(session: Session, *, enable: bool = True) -> None:
     session.call_with_retries("auth/user/add", root, AlreadyExists)
     session.call_with_retries("auth/role/add", {"name": "root"}, AlreadyExists)
     session.call_with_retries("auth/user/grant", {"user": "root", "role": "root"})
-    # An interrupted run may have created root with an older password, so set it again. Do this only
-    # after the grant: etcd 3.5 may return a second write of root even after it is outdated
-    # (`bucketBuffer.Range`), and a member would then skip the next change of a user.
+    # An interrupted run may have created root with an older password, so set the password again. Do
+    # this only after the grant, because of a bug in etcd 3.5 (`bucketBuffer.Range`): a member may
+    # keep reading the second write of root's record after a later write, and would then skip the
+    # next change of a user.
     session.call_with_retries("auth/user/changepw", root)
     if enable:
         session.call_with_retries("auth/enable", {})

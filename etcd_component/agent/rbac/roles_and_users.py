@@ -66,7 +66,8 @@ def declare(run: Run[DeclareOptions]) -> None:
         roles = [role for user, role in options.user_roles if user == name]
         interim = [each for each in interim_users(held) if lasting_user(each) == name]
         for user in (name, *interim):
-            # Without a password, only the roles of an existing user change.
+            # Omit the password of a user that is on hold. `set_user` then changes only the user's
+            # roles, and the password stays.
             wanted = {"name": user} if user in held else login
             changed += _update(f"user {user}", session, partial(set_user, session, wanted, roles))
         if name in held:

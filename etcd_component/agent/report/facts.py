@@ -102,8 +102,8 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
     probes = {}
     if target := ProbeTarget.find(paths):
         if "state" not in early:
-            # During a rejoin, reading the state touches the data disk, which may be why it was
-            # late.
+            # Reading the node's state timed out or failed. During a rejoin that read touches the
+            # data disk, so refuse if the disk hangs, before reading the state again.
             data_disk.require_answer(target.name, target.data)
         state = early.get("state") or node_state.read(paths)
         facts, probes = _with_files(facts, paths, state), survey.bind_probes(target)
@@ -153,7 +153,7 @@ def _parts(target: ProbeTarget, state: NodeState) -> _Parts:
     """Return the functions that collect the parts, by the names that `FindingType.needs` uses."""
     paths = target.paths
     units = sorted({paths.unit, state.adoption.unit if state.adoption else ""} - {""})
-    # All parts must see the unit in the same state.
+    # Query the unit only once, so that all parts see it in the same state.
     unit = runner.once(lambda: systemd.show_or_refuse(paths.unit))
     instance = runner.once(lambda: Instance.load(paths))
     log = runner.once(lambda: divergence.read_log_if_failing(instance(), state, unit()))

@@ -56,7 +56,7 @@ def collect(instance: Instance) -> str:
     """Return all node metrics, in the text format of Prometheus."""
     paths, unit = instance.paths, systemd.show(instance.paths.unit)
     state = node_state.read(paths)
-    # This runs every 30 seconds, so it must not wait long.
+    # The metrics are collected every 30 seconds, so use a short timeout.
     client = EtcdClient(paths.pki, SHORT)
     address = urlsplit(instance.client_url).hostname or ""
     exposition = Exposition(labels(cls=paths.cluster, ins=instance.name, ip=address))

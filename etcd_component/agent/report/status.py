@@ -150,7 +150,8 @@ def _describe_disks(put: _Put, instance: Instance, unit: Callable[[], UnitState]
     for disk in disks.observe_all(instance):
         put(f"disk        {disk}")
     missing = required_disks.find_missing(instance.paths, seconds=mounts.BRIEF)
-    # For a member that is down, the line about its crash names the disk.
+    # Report the missing disk only for a running member. If the member is down, the `crash` line
+    # names the disk.
     if missing and unit().is_active:
         put("disk        " + str(missing))
     for hidden in hidden_data.find(instance.data):
@@ -184,7 +185,7 @@ def _describe_membership(put: _Put, instance: Instance, state: NodeState, unit: 
     stage = peers.stage_in_cluster(instance, state, EtcdClient(instance.paths.pki), unit)
     put(f"membership  {describe.stage(instance, stage)}")
     last = crash.observe(instance, unit)
-    # A full disk is already reported by the probes, as a cause.
+    # Omit a crash that a full disk has caused, because the `cause` lines already report that disk.
     if last and not last.is_disk_full:
         put("crash       " + str(last))
     rejoin = Remedy(

@@ -60,8 +60,9 @@ def _list_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
         entry = Entry(
             str(name), f"target {target}", name.revision, name.taken, is_empty=name.revision <= 1
         )
-        # Count backups that are dated in the future separately. `latest` skips them, so they must
-        # not use up the limit before the manifest of the backup that it selects is read.
+        # Backups that are dated in the future get their own `_DESCRIBED` limit. `latest` skips
+        # them, so they must not use up the limit before the backup that `latest` selects is
+        # reached.
         group = name.stack, backup.is_ahead
         if described.count(group) >= _DESCRIBED:
             yield entry

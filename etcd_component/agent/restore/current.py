@@ -38,8 +38,8 @@ _READINGS = "readings.json"
 def send(run: Run[RestoreOptions]) -> None:
     """Print this member's reading as JSON."""
     instance = Instance.load(run.paths)
-    # Print another line first: the error of a broken connection quotes the first line, which must
-    # not be the reading.
+    # Print a harmless line first. If the connection breaks, the error quotes the first line of
+    # output, and the reading may hold passwords.
     progress(f"{instance.name}: reads Patroni's keys")
     print_json({"reading": asdict(read(instance, node_state.read(run.paths), run.options.number))})
 

@@ -66,7 +66,7 @@ def writers(logins: Iterable[EtcdLogin], prefixes: Collection[str]) -> Iterator[
         roles = {
             role: granted
             for role, granted in login.roles.items()
-            # The role root permits everything, although it lists no permissions.
+            # Always keep the role root: it permits everything, although it lists no permissions.
             if role == ROOT
             or any(
                 _may_write(each, key)

@@ -37,8 +37,8 @@ _OLD_KEYS = "old-keys.json"
 def save_old_keys(scratch: Path) -> None:
     """Save Patroni's keys in the restored data to a file, for `carry_over_keys`.
 
-    This moves the scan of the database out of the downtime: the cluster still serves. Raises
-    NotRestorable, OSError.
+    The database is scanned here, while the cluster still serves, so that the scan does not lengthen
+    the downtime. Raises NotRestorable, OSError.
     """
     try:
         found = patroni_keys.read(kept.database(scratch / "member"))
@@ -73,7 +73,8 @@ def carry_over_keys(
     editing = root.open_session(instance, scratch, Credentials(run.stdin), run.waits)
     with ThreadPoolExecutor(1) as thread, contextlib.ExitStack() as stack:
         own = thread.submit(current.read, instance, state, number)
-        # If an edit is certain, the temporary etcd starts while the former data is read.
+        # If the backup has Patroni's keys, they will be edited. To save downtime, start the
+        # temporary etcd now, while the other thread reads the member's former data.
         session = stack.enter_context(editing) if in_source else None
         readings = [
             replace(each, scopes=patroni_keys.select_proven(each.scopes, in_source))

@@ -192,8 +192,8 @@ def _obtain_snapshot(
 ) -> source.Snapshot:
     options = run.options
     if options.file:
-        # The upload is in the login's home, which is the working directory. With sudo, $HOME would
-        # be root's home.
+        # The upload is in the SSH user's home, which is the working directory. Do not use $HOME:
+        # with sudo, it would be root's home.
         return source.load_upload(Path.cwd() / options.file, known, work)
     if options.source == OWN:
         return survivor.copy(instance, work, missed_restore=bool(known.get("missed_restore")))
@@ -213,7 +213,8 @@ def _checked(snapshot: source.Snapshot, quota: int) -> source.Snapshot:
         raise _unusable_error(snapshot, str(error)) from None
     if excess := find_quota_problem(snapshot.name, database.size, quota):
         refuse(excess.problem + ". No changes were made; " + excess.fix)
-    # A file of a data directory has no checksum at its end.
+    # A `db` file that was copied from a data directory has no checksum at its end, so etcdutl must
+    # skip that check.
     return replace(snapshot, options=() if database.has_checksum else ("--skip-hash-check=true",))
 
 

@@ -34,7 +34,7 @@ class Snapshot:
     name: str
     """The name to show in messages."""
     taken: int = 0
-    """Seconds since 1970; 0 where it is not known."""
+    """When the snapshot was taken, in seconds since 1970; 0 if unknown."""
     options: tuple[str, ...] = ()
     """Additional options for `etcdutl snapshot restore`."""
     is_uploaded: bool = False

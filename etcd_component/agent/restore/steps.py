@@ -96,8 +96,8 @@ def switch(run: Run[SwitchOptions]) -> None:
         where = ""  # A run before this one has switched already.
     restore_progress.discard_scratch(instance)
     markers.forget_cluster(paths)
-    # The member may have been a learner with a hidden client URL, but it is the only voter of the
-    # restored cluster.
+    # The member may have been a learner, whose client URL is hidden from clients. It is the only
+    # voter of the restored cluster, so stop hiding the URL.
     client_url.end_hiding(paths)
     config_file.write_joined(instance, state)
     data_directory.prepare(instance)
@@ -160,7 +160,8 @@ def _put_back(instance: Instance, number: int) -> bool:
     """
     _stop(instance)
     member, scratch = instance.real / "member", restore_progress.reserve_scratch(instance, number)
-    # An interrupted switch may have left the restored data in the scratch directory.
+    # Move the restored data back to the scratch directory. If an interrupted switch has left it
+    # there, `member` is the former data and must stay.
     if member.exists() and not (scratch / "member").exists():
         files.make_directory(scratch, files.PRIVATE)
         files.move(member, scratch / "member")
@@ -223,7 +224,8 @@ def give_up(
             refuse(decision.append_rule(message))
     prepared = state.prepared_restore
     if state.is_switching_to_restore(number):
-        # This member was interrupted when it began to serve the restored data.
+        # This member was interrupted while it switched to the restored data, so put its former data
+        # back.
         _put_back(instance, number)
     if prepared and prepared.uploaded:
         files.remove(Path(prepared.uploaded))

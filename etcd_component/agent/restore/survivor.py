@@ -40,7 +40,8 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
     if not database.is_file():
         refuse(f"{name} has no data ({database} is missing); no changes were made")
     _start(instance, client)
-    state = node_state.read(instance.paths)  # The start may have fenced the member.
+    # Read the state only now: at its start, the member may learn that it has missed a restore.
+    state = node_state.read(instance.paths)
     if not (missed_restore or record.known_replacement(instance, state)):
         _refuse_with_leader(instance, client)
         _refuse_if_peer_is_newer(instance, client, record.peers(instance))
@@ -60,9 +61,10 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
 
 
 def _start(instance: Instance, client: EtcdClient) -> None:
-    """Start this member if it does not answer, and wait for it.
+    """Start this member if it does not answer, and wait until it answers.
 
-    An earlier run may have stopped it.
+    An earlier attempt at the restore may have stopped the member. The wait also ends if the member
+    learns that it has missed a restore, because it then stays down.
     """
     if client.members_or_none(instance.peer_url) is not None:
         return
@@ -77,7 +79,8 @@ def _start(instance: Instance, client: EtcdClient) -> None:
 def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
     """Raise Refusal if the cluster has a leader.
 
-    The other members may have come back since an earlier run stopped this member.
+    The other members are asked too, because they may have come back and elected a leader since an
+    earlier run stopped this member.
     """
     peer_urls = (instance.peer_url, *(peer.url for peer in record.peers(instance)))
     lists = [members for url in peer_urls if (members := client.members_or_none(url))]

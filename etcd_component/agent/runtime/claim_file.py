@@ -22,9 +22,9 @@ class Claim:
     """The content of the claim file."""
 
     owner: str
-    """The stack."""
+    """The ID of the stack that owns the instance."""
     name: str
-    """The instance."""
+    """The instance's name, such as etcd-1."""
     address: str
     client_port: int
     peer_port: int
@@ -32,9 +32,10 @@ class Claim:
     real_data: str
     """The data directory with links resolved; empty if it was not recorded."""
     terms: str = ""
-    """The option --terms of the command `claim`, which selects the wording of messages.
+    """The value of --terms that the command `claim` got, which selects the wording of messages.
 
-    Later commands use it too. If empty, the file omits the line.
+    Later commands use this value if they have no --terms. An empty value is not written to the
+    file.
     """
 
     def __str__(self) -> str:

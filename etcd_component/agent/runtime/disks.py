@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 _QUOTA = 2 << 30
 """etcd's own default, for a configuration without a quota."""
 _REMOTE = ("nfs", "cifs", "smb", "ceph", "fuse", "autofs")
-"""File systems that may hang."""
+"""Prefixes of the types of file systems that may hang when their server does not answer."""
 
 
 def require_space(

@@ -61,7 +61,8 @@ def require_known_data(data: Path) -> None:
 
 def require_known_on_monitor(options: Options) -> None:
     """Raise Refusal if the monitor's files have an unknown format."""
-    # The files of release 0.1 have the current names; only its program differs.
+    # A monitor of release 0.1 has the same file names as today, so recognise that release by its
+    # program, which is a shell script.
     is_shell = files.read_bytes(monitor.PROGRAM).startswith(b"#!/bin/sh\n")
     is_old = is_shell and monitor.OWNER.exists() and not monitor.FORMAT.exists()
     if not is_old:

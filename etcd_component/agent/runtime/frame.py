@@ -64,14 +64,17 @@ class Subcommand(NamedTuple):
     """A subcommand, and how the frame runs it."""
 
     module: str
-    """The module below `etcd_component.agent`; its function is `run`, or the name after a colon."""
+    """The command's function, as `MODULE:FUNCTION` below `etcd_component.agent`.
+
+    Without `:FUNCTION`, the function is `run`.
+    """
     help: str
     """The help text, on one line."""
     options: type[Options] = NodeOptions
     authorize: str = ""
-    """A function that replaces `Program.authorize` for this command."""
+    """A function to use instead of `Program.authorize`, in the format of `module`."""
     for_people: bool = False
-    """Whether people use it; the other commands are called by `pulumi up`."""
+    """Whether people run the command by hand; the others are called by `pulumi up`."""
     limit: int = 120
     """The time limit in seconds. With 0 the command has no limit, and the frame takes no locks."""
     locks: tuple[str, ...] = ("{cluster}",)
@@ -79,9 +82,9 @@ class Subcommand(NamedTuple):
     """Whether the command removes something, and so succeeds if its instance is not here."""
     needs_root: bool = True
     claimed: bool = True
-    """Whether the machine must be claimed for the instance."""
+    """Whether the command runs only if the machine is claimed for its instance."""
     raw: bool = False
-    """Whether its arguments and the caller's environment are passed to another program."""
+    """Whether the command passes its arguments and environment on to another program."""
 
     def load(self) -> Callable[[Run[Any]], None]:
         """Import and return the command's function."""
@@ -94,13 +97,13 @@ class Program(NamedTuple):
 
     name: str
     directory: Path
-    """Its directory below /run."""
+    """The program's directory below /run, which holds its locks."""
     about: str
     commands: Mapping[str, Subcommand]
     authorize: str
     """The function that authorizes a run, in the format of `Subcommand.module`."""
     last_words: Callable[[Run[Any]], str]
-    """Returns the log lines to show after a timeout."""
+    """A function that returns the log lines to show after a timeout."""
     notes: str = ""
     require_known_format: Callable[[Options], None] = lambda _: None
     """Raises Refusal if the machine has files of a release whose format is unknown."""
@@ -192,7 +195,8 @@ def main(program: Program, argv: Sequence[str]) -> int:
         scope = CauseScope.ANY if is_transient(error) else CauseScope.UNKNOWN
         return _fail(program, _explain_failure(run, text, scope) or text + ". Run this again")
     except BrokenPipeError:
-        # The reader closed the pipe.
+        # The reader of the output has closed the pipe. Redirect the output to /dev/null, so that
+        # Python's flush at exit does not fail again.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 1
     except OSError as error:

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 _SAME_UPDATE_SECONDS = 60
 """Seconds for which other steps do not delete a saved refusal.
 
-Within that time they may belong to the same update as the refused step.
+A step that runs so soon after the refusal may belong to the same update.
 """
 _MAX_LENGTH = 1000
 
@@ -40,7 +40,8 @@ def recording(run: Run) -> Iterator[None]:
     """Record the refusal of a step of an update, after deleting an outdated one."""
     removes = isinstance(run.options, RemovableOptions) and run.options.remove
     is_step = run.has_result and run.command.limit and not removes
-    # A machine that this stack has not claimed must stay as it was.
+    # Record only the steps of an update, and only on a machine that belongs to this stack. No file
+    # may be written on any other machine.
     if not (is_step and claim_file.read_holder(run.paths).owner == run.options.owner):
         yield
         return

@@ -167,7 +167,7 @@ def _is_taken_over(paths: Paths, former_stack: dict[str, str] | None) -> bool:
     """
     if former_stack is None:
         return paths.former_stack.exists()
-    # The first line names the owner.
+    # Compare only the first line of each claim file, which names the stack.
     former_owner = str(former_stack.get(paths.claim.name)).partition("\n")[0]
     return former_owner != files.read_text(paths.claim).partition("\n")[0]
 

@@ -46,7 +46,8 @@ def _infer_directories(paths: Paths, data: Path) -> list[Path]:
     found = [
         path
         for path in files.list_matching(data, r"restore-\d+")
-        # Only the agent's restores put a key at `root/server.key`.
+        # A directory with `root/server.key` is ours too, because only the agent's restores put a
+        # key there.
         if path.name in unfinished or (path / "root/server.key").exists()
     ]
     if paths.configuration.exists() or (data / OWNER_FILE).exists():

@@ -74,7 +74,8 @@ def _attach_values(argv: Sequence[str], counts: Mapping[str, int]) -> Iterator[s
             continue
         if equals:
             rest.insert(0, first)
-        # The only option of varying length: a range has two keys.
+        # --role-grant is the only option with a varying number of values: a range takes two keys
+        # instead of one.
         if flag == "--role-grant":
             count += rest[2:3] == ["range"]
             needed = "key KEY, prefix PREFIX or range FIRST END"

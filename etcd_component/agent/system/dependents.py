@@ -50,7 +50,7 @@ def find(unit: str) -> tuple[Dependent, ...]:
     """Return the dependents of a unit, under any of its names. The unit need not exist."""
     own, found = _show(unit), []
     for listing, setting in _SETTINGS.items():
-        # Every service conflicts with the shutdown.
+        # Ignore shutdown.target, with which every service conflicts.
         for name in sorted({*own[listing]} - {"shutdown.target"}):
             other = _show(name)
             if any(files.is_ours(Path(file)) for file in other["FragmentPath"]):
@@ -113,7 +113,8 @@ def _edits(unit: _Shown, setting: str, other: _Shown) -> Iterator[str]:
 
 def _show(unit: str) -> _Shown:
     listed = dict(line.split("=", 1) for line in ask_systemd(unit).splitlines() if "=" in line)
-    # systemctl quotes the entries of lists, but not single values.
+    # systemctl quotes the entries of lists, but not single values. So do not split FragmentPath,
+    # which may contain blanks.
     file = listed.pop("FragmentPath", "")
     shown = {name: shlex.split(listed.get(name, "")) for name in _PROPERTIES}
     return {**shown, "FragmentPath": [file] if file else []}

@@ -134,7 +134,8 @@ def holder_of_port(port: int, unit: str) -> str | None:
     for path in PROC.iterdir():
         if path.name.isdigit() and sockets.intersection(open_files(int(path.name))):
             return f"`{files.read_text(path / 'comm').strip()}` (process {path.name})"
-    # An etcd that crashes at each start listens for a moment, and may have ended during the search.
+    # No process has the socket. Check the port again before blaming the kernel: an etcd that
+    # crashes at each start listens for a moment, and may have ended during the search.
     return "the kernel" if sockets.intersection(_listeners(port)) else None
 
 
@@ -184,7 +185,7 @@ def mount_of(path: Path, process: str = "") -> Mount | None:
     """
     seen = mounts(process) if process else mounts()
     covering = [mount for mount in seen if is_below(str(path), mount.point)]
-    # Of several mounts at the same point, the last one hides the others.
+    # Of several mounts at the same point, the last one hides the others, so search from the end.
     return max(reversed(covering), key=lambda mount: len(mount.point), default=None)
 
 
@@ -203,7 +204,7 @@ def names_of(path: Path | str) -> list[str]:
         for mount in mounts():
             if mount.device == own.device and is_below(str(inside), mount.root):
                 name = Path(mount.point) / inside.relative_to(mount.root)
-                # A further mount may cover that path.
+                # Skip an alias that another mount covers, because it leads to other files.
                 if mount_of(name) == mount:
                     names.append(name)
     return list(dict.fromkeys(map(str, names)))

@@ -21,7 +21,7 @@ _BYTE_CODE_HEAD = 16
 _compiled: dict[tuple[str, bytes], CodeType] = {}
 _lock = _thread.RLock()
 _running: set[int] = set()
-"""The IDs of the modules that the thread with the lock is running."""
+"""The `id` of each module whose code is running, so that a nested use does not run it again."""
 
 
 class Importer:
@@ -87,7 +87,7 @@ def compile_module(entry: str, source: bytes) -> CodeType:
     agent with their byte code.
     """
     if (entry, source) not in _compiled:
-        # No file has this name, so a traceback asks the loader for the source.
+        # Use a file name that does not exist, so that a traceback gets the source from the loader.
         _compiled[entry, source] = compile(source, f"agent:{entry}", "exec", dont_inherit=True)
     return _compiled[entry, source]
 

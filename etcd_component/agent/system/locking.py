@@ -48,7 +48,8 @@ def hold(directory: Path, name: str, program: str, seconds: float) -> None:
                     f"`find /proc/[0-9]*/fd -lname {path}` as root shows its process ID"
                 )
             time.sleep(0.05)
-        # The previous holder may have deleted the file; a lock on a deleted file has no effect.
+        # The previous holder may have deleted the file. A lock on a deleted file excludes no other
+        # run, so in that case open the path again.
         if os.fstat(descriptor).st_nlink:
             _held[name] = descriptor
             return
@@ -58,7 +59,8 @@ def hold(directory: Path, name: str, program: str, seconds: float) -> None:
 def release(name: str) -> None:
     """Release a lock before this run ends."""
     descriptor = _held.pop(name)
-    # A background process of a child may still have the file open, so closing it is not enough.
+    # Unlock explicitly: a child's background process may still have the file open, and would keep
+    # the lock after this process closes the file.
     fcntl.flock(descriptor, fcntl.LOCK_UN)
     os.close(descriptor)
 

@@ -79,7 +79,8 @@ class _Search:
         self._seen = {"/"}
         self._mounted = _mount_types()
         self._units = _unit_names()
-        # Do not resolve a mounted point: it has no links, and its server may hang on access.
+        # Resolve links only in the points that are not mounted. A mounted point has no links in its
+        # path, and accessing it may hang if its server is down.
         self._fstab = {
             point if point in self._mounted else os.path.realpath(point): declared
             for point, declared in _fstab()
@@ -101,7 +102,8 @@ class _Search:
         if declared.is_bind:
             yield from self.find_along(Path(declared.source))
         if self._mounted.get(point) == "autofs":
-            # An automount is mounted by its first use, which blocks while its disk is missing.
+            # An automount is mounted by its first use, which blocks while its disk is missing. So
+            # trigger it from a child process with a timeout.
             process.run("stat", f"{point}/.", seconds=self._seconds)
             self._mounted = _mount_types()
         kind = self._mounted.get(point)

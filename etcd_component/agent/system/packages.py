@@ -38,7 +38,8 @@ _LOCKED = re.compile(
 """
 _ENVIRONMENT = {
     "DEBIAN_FRONTEND": "noninteractive",
-    # Ubuntu's needrestart would restart every service with an outdated library, such as Patroni.
+    # Turn off Ubuntu's needrestart, which would restart every service with an outdated library,
+    # such as Patroni.
     "NEEDRESTART_SUSPEND": "1",
 }
 
@@ -80,7 +81,8 @@ def install(name: str, wrappers: Path | None = None) -> Done:
     done = process.Done(1, "", "this machine has none of apt-get, dnf and zypper")
     if process.exists("dnf"):
         done = install_with_dnf(name)
-    # A machine may have both dnf and zypper, and repositories for only one of them.
+    # Try zypper even after dnf has failed: a machine may have both, and repositories for only one
+    # of them.
     if not done.ok and process.exists("zypper"):
         done = run("zypper", "--non-interactive", "--quiet", "install", "--no-recommends", name)
     return done
@@ -96,8 +98,8 @@ def _install_deb(name: str, wrappers: Path | None) -> Done:
     done = run(*command, wrappers=wrappers)
     if done.ok or _LOCKED.search(done.err):
         return done
-    # A new machine has no package lists, or outdated ones. Retry even if the update fails, because
-    # a broken repository need not be the one with this package.
+    # A new machine has no package lists, or outdated ones, so update them and retry. Retry even if
+    # the update fails, because the broken repository need not be the one with this package.
     updated = run("apt-get", "update")
     done = run(*command, wrappers=wrappers)
     return process.Done(done.status, done.out, updated.err + done.err)

@@ -59,13 +59,14 @@ def run(
             # Pass no locks to restorecon: SELinux would deny it access to the lock files, and log
             # the denial.
             pass_fds=() if argv[0] == "restorecon" else locking.descriptors(),
-            # A separate process group, so that all of it can be killed.
+            # Give the child its own process group, so that its children can be killed with it.
             start_new_session=True,
         )
     except FileNotFoundError:
         return Done(127, "", f"{argv[0]}: not found")
     except OSError as error:
-        # The file is not executable on this machine.
+        # The file cannot be executed on this machine. Return the status that a shell gives for
+        # that.
         return Done(126, "", f"{argv[0]}: {error.strerror}")
     with child:
         try:

@@ -30,7 +30,8 @@ def look_up(name: str) -> list[str] | None:
     if time.monotonic() < _failed_until.get(name, 0):
         return None
     answers: queue.SimpleQueue[list[str] | None] = queue.SimpleQueue()
-    # The second query makes up for a lost packet. A late answer to the first one counts too.
+    # Ask twice, in case a packet is lost. Both queries share one queue, so a late answer to the
+    # first one counts too.
     for _ in range(_TRIES):
         threading.Thread(target=lambda: answers.put(_ask(name)), daemon=True).start()
         with contextlib.suppress(queue.Empty):

@@ -19,8 +19,8 @@ def make_user(name: str = SERVICE_USER, comment: str = COMMENT) -> None:
     """Create a system user and its group, if they do not exist. Raises Refusal."""
     if not exists(name):
         _create(name, comment)
-    # An existing user may have another primary group, but the files and the unit need a group with
-    # the user's name.
+    # An existing user may have another primary group. The files and the unit need a group with the
+    # user's name, so create that group if it is missing.
     elif not (_has_group(name) or run("groupadd", "--system", name).ok or _has_group(name)):
         refuse(f"the group {name} cannot be created. Create it manually, and run this again")
     # Sync /etc, because useradd flushes its files but not the renames that put them in place.
@@ -31,7 +31,7 @@ def _create(name: str, comment: str) -> None:
     done = run(
         "useradd",
         "--system",
-        # The group may remain from a deleted user.
+        # The group may remain from a deleted user. Reuse it then, because --user-group would fail.
         *(["--gid", name] if _has_group(name) else ["--user-group"]),
         *("--home-dir", "/", "--no-create-home", "--shell", "/usr/sbin/nologin"),
         *("--comment", comment, name),

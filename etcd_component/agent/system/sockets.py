@@ -25,7 +25,7 @@ class Socket(NamedTuple):
     remote: tuple[str, int]
     uid: int
     inode: int
-    """The inode; 0 until the server has accepted the connection."""
+    """The socket's inode; 0 until the server has accepted the connection."""
     family: int
     identity: bytes
     """The kernel's ID of the socket, which it never reuses for a later connection."""

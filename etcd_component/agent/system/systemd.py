@@ -56,11 +56,11 @@ class UnitState:
     since: str
     enabled: bool
     file: str = ""
-    """The path from which systemd has loaded it."""
+    """The path of the unit file that systemd has loaded."""
     name: str = ""
-    """Its main name, which differs for an alias."""
+    """The unit's main name, which differs from the requested name if that is an alias."""
     enablement: str = ""
-    """Its `UnitFileState`: enabled, disabled, masked, static, transient ..."""
+    """The unit's `UnitFileState`: enabled, disabled, masked, static, transient ..."""
 
     @property
     def is_active(self) -> bool:
@@ -134,7 +134,8 @@ def systemctl(*arguments: str) -> bool:
     """Run systemctl with these arguments, and return whether it succeeded."""
     succeeded = run("systemctl", *arguments).ok
     if arguments[0] in {"enable", "disable"}:
-        # systemd does not flush the links that decide what starts at the next boot.
+        # systemd does not flush the links that decide what starts at the next boot, so flush them
+        # here in case the power fails.
         files.synchronize(*paths.UNITS.glob("*.wants"), paths.UNITS)
     return succeeded
 
@@ -210,7 +211,7 @@ def remove_unit(file: Path) -> bool:
     """
     if not file.exists() or is_foreign(file):
         return False
-    # The instances of a template unit have names of their own.
+    # A template unit runs as instances with names of their own, so stop them by a pattern.
     if file.name.endswith("@.service"):
         require("stop", f"{file.name[: -len('.service')]}*.service")
     else:

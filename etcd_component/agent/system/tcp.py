@@ -51,7 +51,7 @@ class Handshake(NamedTuple):
     """An outcome from `shared.diagnosis.links`. OPEN is the best that a handshake can show."""
     milliseconds: float = 0
     segment: int = 0
-    """The maximum segment size that both ends and the routers agreed on; 0 unless it is open."""
+    """The maximum segment size that both ends and the routers agreed on; 0 unless OPEN."""
 
 
 def handshake(address: str, port: int) -> Handshake:
@@ -150,7 +150,7 @@ def addresses_without_dns(name: str) -> list[str]:
         return [normalize_address(name)]
     lines = [line.split("#")[0].split() for line in files.read_text(HOSTS).splitlines()]
     named = (fields[0] for fields in lines if name.lower() in map(str.lower, fields[1:]))
-    # All resolvers ignore unusual notations such as 010.0.0.1.
+    # Drop addresses in unusual notations such as 010.0.0.1, as all resolvers do.
     return [address for address in map(normalize_address, named) if address]
 
 

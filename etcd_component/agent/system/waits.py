@@ -64,23 +64,23 @@ class Waits(NamedTuple):
     survey: float = 10
     """Until all members are healthy and report their versions."""
     cluster_version: float = 30
-    """Until the cluster's version follows its members'."""
+    """Until the cluster version has changed to the version that all members run."""
     downgrade: float = 60
     """Until all data is in the format of the older version."""
     raft_snapshot: float = 60
     """Until etcd has written a raft snapshot."""
     snapshot_stall: float = 60
-    """Between two pieces of a database snapshot."""
+    """The longest wait for the next piece of a database snapshot."""
     download: float = 540
-    """For the whole download of an archive."""
+    """The time limit for the whole download of an archive."""
     download_stall: float = 30
-    """Without any data from a mirror."""
+    """The longest wait for more data from a mirror."""
     limit: float = 0
-    """For the whole run; 0 for the limit of its command."""
+    """The time limit of the whole run; 0 to use the limit of its command."""
     download_slow: float = 50
     """The interval over which the download rate is measured."""
     download_retry: float = 1
-    """Before the next attempt to download; doubled each time."""
+    """The pause before a download is retried; doubled after each attempt."""
     scrape: float = 60
     """Until a monitor has scraped all its targets."""
     busy: float = 300

@@ -52,8 +52,9 @@ def check(
     paths = instance.paths
     if not state.has_joined:
         return None
-    # Skip the checks if the version is already linked, unless the change is unfinished and the
-    # member runs. A member that has switched but is down must remain repairable.
+    # Skip the checks if the member's next start already uses this version, unless the change is
+    # unfinished and the member runs. The checks must not block the repair of a member that has
+    # switched but is down.
     if software.is_linked(paths, version) and not (
         state.former_version and systemd.is_active(paths.unit)
     ):

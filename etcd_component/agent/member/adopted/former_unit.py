@@ -44,8 +44,8 @@ if TYPE_CHECKING:
 def runs_ours(paths: Paths) -> bool:
     """Return whether the unit's process runs our program or reads our configuration.
 
-    The program alone is enough, because an etcd that `relay` has started reads a copy of the
-    configuration.
+    Either is enough: an etcd that the module `relay` has started runs our program, but reads a copy
+    of the configuration.
     """
     pid = systemd.show_or_refuse(paths.unit).main_pid
     words = files.read_text(Path(f"/proc/{pid}/cmdline")).split("\0")
@@ -91,8 +91,8 @@ def start_ours(instance: Instance, record: NodeAdoption) -> None:
         _stop(record.unit, instance)
         data_directory.prepare(instance)
         systemd.restart_without_waiting(paths.unit)
-    # The drop-in blocks the former unit anyway, so a failure to disable that unit must not fail the
-    # switch.
+    # The drop-in of `unit_pin` keeps the former unit from starting even if it stays enabled, so
+    # ignore a failure to disable that unit.
     with contextlib.suppress(Refusal):
         unit_pin.disable_blocked(paths)
 

@@ -43,7 +43,8 @@ def take_over(
 ) -> None:
     """Claim the member and its data for another stack. Raises Refusal.
 
-    The counters become those of the inventory, so the adoption itself causes no rejoin or repair.
+    The inventory's `etcd_rejoin` and `etcd_repair` numbers are recorded as done, so that the
+    adoption itself causes no rejoin or repair.
     """
     former = claim_file.read_holder(paths).owner
     if former != claim.owner:
@@ -53,7 +54,8 @@ def take_over(
             markers.begin_takeover(paths)
         markers.note_superseded(paths, dict.fromkeys([*state.superseded, *former.split()]))
         say(f"{claim.name}: taken over from {f'stack {former}' if former else 'no stack'}")
-    # Write the claim first, so that the former stack cannot act on the new counters.
+    # Write the claim before resetting the rejoin and repair numbers. Otherwise the former stack
+    # could still change the member, and would take its own numbers for new requests.
     files.atomic_write(paths.claim, str(claim))
     if state.is_taken_over or former != claim.owner:
         markers.forget_files_of_stack(paths)
@@ -70,8 +72,8 @@ def give_back(paths: Paths, state: NodeState) -> None:
         return
     if state.former_stack is None:
         refuse(f"{paths.former_stack} is damaged, so the member stays with this stack")
-    # Write the data's owner file before the claim is put back, because a repeated run skips a
-    # member that the former stack has claimed.
+    # Write the data's owner file before the claim is put back. If this run is interrupted, the next
+    # run skips a member whose claim names the former stack, and would never correct the file.
     if owner := first_group(r"^owner=(.*)$", state.former_stack.get(paths.claim.name, "")):
         _mark_data(paths, state, owner=owner)
     markers.put_back_files_of_stack(paths, state.former_stack)

@@ -71,7 +71,7 @@ def _open_files(pid: int) -> Iterator[_OpenFile]:
     process = host.PROC / str(pid)
     for link in process.glob("fd/*"):
         target = Path(files.link_target(link).removesuffix(" (deleted)"))
-        # The descriptor may be closed meanwhile.
+        # etcd may close the descriptor meanwhile, so skip a file that cannot be read.
         with contextlib.suppress(OSError):
             if target.is_absolute():
                 position = first_group(
@@ -91,7 +91,7 @@ def _log_fault(directory: Path, held: Sequence[_OpenFile]) -> str:
         if not wal.reaches(path, each.position):
             return f"{path} was truncated or overwritten"
     # Each WAL file continues the checksum of the previous file, so a start also needs the files
-    # that etcd has closed.
+    # that etcd has closed. Look for a gap in their sequence numbers.
     for before, after in zip(pieces, pieces[1:]):
         if int(after.name[:16], 16) != int(before.name[:16], 16) + 1:
             return f"the WAL file before {after} is missing"
@@ -111,8 +111,8 @@ def _snapshot_fault(member: Path) -> str:
 
 
 def _database_obstacles(path: Path, held: Sequence[_OpenFile]) -> Iterator[StartObstacle]:
-    # etcd does not always have exactly one database open: it has none at the end of a
-    # defragmentation, and two after a snapshot from the leader.
+    # etcd has no database open at the end of a defragmentation, and two after a snapshot from the
+    # leader. So report a replaced file only if a database is open and no open file is at `path`.
     databases = [each for each in held if each.is_database]
     if not path.is_file():
         yield StartObstacle(DATABASE, f"{path} is missing")

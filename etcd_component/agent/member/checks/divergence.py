@@ -23,9 +23,9 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.peer import Peer
 
 _SECONDS = 1.5
-"""The timeout of each request. `etcd-cluster status` waits eight seconds for the comparison."""
+"""The timeout of each request, short because `etcd-cluster status` waits only eight seconds."""
 _RECOVERY = 15
-"""Seconds for crashed members to restart and elect a leader."""
+"""Seconds to wait for crashed members to restart and elect a leader."""
 _RECENT = 60
 """Seconds after an automatic restart in which a member still counts as failing."""
 _HASHED_BYTES = 256 << 20
@@ -42,8 +42,8 @@ def read_log_if_failing(instance: Instance, state: NodeState, unit: UnitState) -
 def find_evidence_before_rejoin(instance: Instance) -> str:
     """Return the result of `find_evidence`, and stop a member that fails to become ready.
 
-    The member is stopped because one whose log is ahead of the cluster's can crash any leader.
-    Raises Refusal.
+    Such a member is stopped because its Raft log may be ahead of the cluster's, which can crash any
+    leader. Raises Refusal.
     """
     unit = systemd.show(instance.paths.unit)
     if not unit.is_starting or not record.peers(instance):

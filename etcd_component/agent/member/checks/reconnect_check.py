@@ -21,7 +21,7 @@ def require(
 ) -> None:
     """Raise Refusal if the member could not reconnect to the other, `healthy` voters.
 
-    New connections are tested twice, and only a second failure refuses.
+    If the test of new connections fails, it is repeated once, and only a second failure raises.
     """
     peers = [Peer(each.label, each.peer_url) for each in healthy]
     # Check this member too: the agent watches the restart through the member's own peer port.

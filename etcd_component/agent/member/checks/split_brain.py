@@ -69,7 +69,8 @@ def compare(instance: Instance, declared: str = "") -> SplitCheck:
     found = _compare_once(instance, declared)
     if not found.sides:
         return found
-    # A member that replays its log after a start has an old member list for a moment.
+    # A member that replays its log after a start has an old member list for a moment, which looks
+    # like a split brain. So compare again after a pause.
     time.sleep(_PAUSE)
     return _compare_once(instance, declared)
 
@@ -150,7 +151,8 @@ def _resolve_name(account: Account) -> Account:
 def is_stopped_side(instance: Instance, found: Sequence[Side]) -> bool:
     """Return whether starting this member would bring back a second cluster.
 
-    The start could also stop the running cluster: etcd exits when a peer says that it was removed.
+    Such a start could also stop the running cluster: its members exit if this member tells them
+    that they were removed.
     """
     own = sides.side_of(instance.name, found)
     return own is not None and not own.running

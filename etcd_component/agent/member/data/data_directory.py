@@ -56,7 +56,8 @@ def find_path_problem(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> Ma
                 f"{path} cannot be resolved: the link {part} is broken",
                 by_hand(Action.OTHER, Text("repair it, or {choose}", choose=choose)),
             )
-    # System directories contain the files of other programs.
+    # Reject a system directory: it contains the files of other programs, and a data directory is
+    # given to etcd's user and emptied at removal.
     if _SYSTEM.fullmatch(str(real)):
         return MachineFinding(f"{path} is the system directory {real}", choose)
     return None

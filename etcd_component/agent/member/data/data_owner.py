@@ -53,8 +53,8 @@ def write(instance: Instance, **more: str) -> None:
         files.move(new, instance.real / OWNER_FILE)
         return ""
 
-    # The data directory belongs to etcd's user, so that user writes the file: root could be misled
-    # by a link.
+    # Write the file as etcd's user, who owns the data directory. That user could place a link
+    # there, and root would follow the link and overwrite another file.
     try:
         privileges.run_as(privileges.user("etcd"), put)
     except OSError:

@@ -58,10 +58,11 @@ def remove_configuration(paths: Paths) -> None:
 def remove_uploads(name: str, address: str) -> None:
     """Delete an instance's uploaded archives and snapshots that were never used."""
     label = re.escape(f"{name}-{address}")
-    # The rejoin counter has at most three digits here. A longer number is more likely the date on a
-    # user's own copy.
+    # Match a rejoin counter of at most three digits. A longer number is more likely the date in the
+    # name of a user's own copy, which must not be deleted.
     counters = r"(-\d{1,3})?(-repair-\d+)?(-restore-\d+)?"
-    # Root may have no access to a home on NFS, which must not stop the removal.
+    # Root may have no access to a home directory on NFS. Ignore such errors, so that the member's
+    # removal continues.
     with contextlib.suppress(OSError, KeyError, ValueError):
         home = Path(pwd.getpwuid(int(os.environ.get("SUDO_UID") or 0)).pw_dir)
         files.remove(*files.list_matching(home, rf"etcd-{_VERSION}-{label}{counters}\.tar\.gz"))

@@ -67,7 +67,7 @@ def _members(peer: Peer, clients: Sequence[EtcdClient]) -> set[Peer]:
 
 
 def discard_blank(instance: Instance) -> None:
-    """Remove a blank WAL, unless etcd writes to it before it stops. Raises Refusal."""
+    """Stop etcd, and discard the attempt if its WAL is still blank then. Raises Refusal."""
     systemd.stop(instance.paths.unit)
     if wal.is_blank(instance.data):
         discard(instance)
@@ -77,8 +77,8 @@ def discard(instance: Instance) -> None:
     """Remove what the failed attempt left, but keep a copy of its data. Raises Refusal."""
     paths = instance.paths
     systemd.stop(paths.unit)
-    # Delete the recorded identity of the data first, so that the next run is not refused if this
-    # run is interrupted.
+    # Delete the recorded identity of the data before moving the data. If this run were interrupted
+    # in the other order, the next run would refuse because the recorded data is missing.
     markers.forget_identity(paths)
     copy = data_directory.set_aside(instance.data, paths, LABEL)
     markers.forget_attempt(paths)

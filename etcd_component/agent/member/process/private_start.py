@@ -91,6 +91,7 @@ def serve(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
     file = _RUN / "systemd" / "system" / unit
     context = client_context(*(paths.pki / name for name in ("ca.crt", "server.crt", "server.key")))
     # An adopted member may still have its former certificate, which may lack the loopback address.
+    # So do not check the host name.
     context.check_hostname = False
     text = _UNIT.format(
         name=instance.name,

@@ -46,8 +46,8 @@ _ADVANCE_SECONDS = 1.0
 _FAILOVER = 0.2
 """Seconds that clients get to move to the other members before a restarted member returns.
 
-The pause separates two loads on the other members: many clients must log in there again, and this
-member's start makes each of them hash its database.
+The pause keeps two loads on the other members apart: first many clients log in to them again, and
+then this member's start makes each of them hash its database.
 """
 _FAILURES = 3
 """The number of failed starts after which waiting is useless."""
@@ -74,7 +74,8 @@ def await_member(
 
     def check(state: UnitState, waited: float) -> None:
         nonlocal announced
-        # systemd's start job runs until etcd is ready.
+        # systemd reports the unit as starting until etcd is ready, so call `watch` during that
+        # time.
         if watch is not None and state.is_starting and watch(waited):
             announced = True
         if waited >= _SILENCE and not announced:
@@ -124,7 +125,8 @@ def _why_not_ready(
             turn += 1
             _advance_log(instance, client, turn)
         if state.main_pid != pid:
-            # A new process is usually ready in a moment, however long the wait has been.
+            # A new process is usually ready in a moment, however long the wait has been. So begin
+            # again with short pauses.
             pid, started = state.main_pid, waited
         time.sleep(pause_after(waited - started, _PAUSE))
         state = systemd.show(unit)
@@ -149,7 +151,8 @@ def why_given_up(state: UnitState, failures: int, limit: int) -> str:
     `failures` is the unit's restart count before the wait, and `limit` the maximum number of
     further restarts.
     """
-    # A queued job has not changed the unit's state yet.
+    # While a start is still queued, the unit shows its previous state. So give up only if systemd
+    # has no job for the unit.
     if not state.has_job and state.active == "inactive":
         return STOPPED
     if not state.has_job and state.active == "failed":
@@ -180,7 +183,8 @@ def fail_with_diagnosis(
     reports = describe_peers(client, instance.known_peers(run.options.peers))
     details = "\n".join([*reports, systemd.journal_tail(unit)])
     if peers.is_unknown_to_peers(client, instance, run.options.peers):
-        # A removed member may fail instead of exiting, and systemd would restart it forever.
+        # Stop the unit: a removed member may fail instead of exiting, and systemd would restart it
+        # forever.
         systemd.stop(unit)
         refuse(
             Text(
@@ -244,7 +248,8 @@ def start(instance: Instance) -> None:
     state = systemd.show_or_refuse(unit)
     if not state.enabled:
         systemd.require("enable", "-q", unit)
-    # A unit that is waiting for its next restart is started now.
+    # This also covers a unit that is waiting for systemd's next automatic restart: start it at
+    # once.
     if not state.is_active and not state.is_starting:
         systemd.restart_without_waiting(unit)
 

@@ -92,7 +92,8 @@ def open_anonymous_file(text: str) -> int:
     if hasattr(os, "memfd_create"):
         descriptor = os.memfd_create("etcd.yaml")
     else:
-        # A Python that was built for old systems, such as conda's, lacks `memfd_create`.
+        # A Python that was built for old systems, such as conda's, lacks `memfd_create`. Use an
+        # unnamed temporary file instead.
         with tempfile.TemporaryFile() as file:
             descriptor = os.dup(file.fileno())
     os.write(descriptor, text.encode())
@@ -155,6 +156,7 @@ def _copy(source: socket.socket, target: socket.socket) -> None:
     with contextlib.suppress(OSError):
         while piece := source.recv(_PIECE):
             target.sendall(piece)
-    # This also ends the other direction.
+    # Shut the socket down in both directions, so that the thread that copies the other way ends
+    # too.
     with contextlib.suppress(OSError):
         target.shutdown(socket.SHUT_RDWR)

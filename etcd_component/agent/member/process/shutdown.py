@@ -31,8 +31,8 @@ def begin(job: str, unit: str, data: Path, linger: float = 0) -> None:
     try:
         process = os.pidfd_open(pid)
     except (OSError, AttributeError):
-        # etcd is not running, or the kernel is older than 5.3, or Python was built for such a
-        # kernel.
+        # No pidfd is available: etcd is not running, the kernel is older than 5.3, or Python was
+        # built for such a kernel. Only request the job, and let etcd exit by itself.
         _request(job, unit)
         return
     try:
@@ -55,7 +55,7 @@ def _end_when_closed(process: int, pid: int, data: Path) -> None:
         try:
             if _has_open_files(pid, data):
                 continue
-            # systemd counts this signal as a clean exit.
+            # Use SIGHUP, because systemd counts an exit by that signal as clean.
             signal.pidfd_send_signal(process, signal.SIGHUP)
         except OSError:
             pass  # The process has exited.
@@ -68,5 +68,5 @@ def _has_open_files(pid: int, directory: Path) -> bool:
     Raises OSError if the process has exited.
     """
     descriptors = Path(f"/proc/{pid}/fd").iterdir()
-    # A descriptor may have been closed in the meantime.
+    # `link_target` does not fail for a descriptor that was closed since the listing.
     return any(directory in Path(files.link_target(path)).parents for path in descriptors)

@@ -100,7 +100,7 @@ def stamp(run: Run) -> None:
         # does not delete: https://github.com/etcd-io/etcd/pull/22341
         files.remove(*files.list_matching(instance.data / "member" / "snap", r"db\.tmp\.\d+"))
     except (Refusal, OSError) as error:
-        # The checks below must run in any case.
+        # Only report the error, because the checks below must still prevent an unsafe start.
         complain(str(error))
     state = node_state.read(paths)
     if state.has_joined and not instance.holds_member:
@@ -157,7 +157,8 @@ def _withdraw_bootstrap(instance: Instance) -> None:
     """
     paths = instance.paths
     configured = value_in(files.read_text(paths.configuration), "initial-cluster-state")
-    # Read the permit after the configuration: a running `join` writes them in the other order.
+    # Read the bootstrap permit after the configuration. `join` writes the permit first, so a
+    # configuration from a running `join` is never seen without its permit.
     if configured != "new" or instance.holds_member or bootstrap_is_allowed(node_state.read(paths)):
         return
     say(
@@ -168,7 +169,8 @@ def _withdraw_bootstrap(instance: Instance) -> None:
         markers.forget_membership(paths)
         compose(paths)
     except (Refusal, OSError) as error:
-        # On a full or read-only disk, the configuration for bootstrapping would remain.
+        # On a full or read-only disk, the configuration still lets etcd bootstrap a cluster. So
+        # cancel the start.
         complain(str(error))
         systemd.cancel_start(paths.unit)
 
@@ -190,7 +192,7 @@ def bootstrap_is_allowed(state: NodeState) -> bool:
 
 def require_joined(instance: Instance, state: NodeState) -> None:
     """Raise Refusal if the instance has left or never joined: it would become a new member."""
-    # This also covers an interrupted `leave`.
+    # `has_left` is also true after an interrupted `leave`, so that member is refused too.
     if state.has_left:
         refuse(
             Coded(
@@ -241,7 +243,8 @@ def restart_if_down(
     if systemd.is_active(instance.paths.unit):
         return
     if state.is_stopped_for_restore:
-        # Its former data must not be served beside the restored data.
+        # Do not start the member: it would serve its former data while other members serve the
+        # restored data.
         say(f"{instance.name}: stays stopped until the restore is finished or given up")
         return
     from etcd_component.agent.member.checks import split_brain

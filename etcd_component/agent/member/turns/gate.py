@@ -135,7 +135,8 @@ def _view_with_reconnect_check(instance: Instance, session: Session) -> View:
     """
     view = observe_members(instance, session)
     if not view.raises_quota:
-        # Warn only if the gate is open. Otherwise its own error names the unreachable members.
+        # Warn about peers that do not answer only if the gate is open. If the gate stays closed,
+        # its error names them.
         denial = f"{instance.name} is not restarted"
         split_brain.require_one_running(instance, denial, warns=_is_open(view))
     if _is_open(view):
@@ -172,7 +173,7 @@ def await_others(run: Run, instance: Instance, client: EtcdClient, turn: Turn, v
         members = client.members(instance.peer_url)
 
     def not_ready() -> list[str]:
-        # A member may have left while this one waited for the turn.
+        # A member may have left while this one waited for the turn, so read the member list again.
         listed = client.members_or_none(instance.peer_url) or members
         others = [each for each in listed if each.is_voter and not each.is_at(instance.peer_urls)]
         ready = for_each(lambda other: other.started and client.is_ready(other.client_url), others)

@@ -75,8 +75,9 @@ class Turn:
         if kind is None or issubclass(kind, Exception):
             self.release()
         else:
-            # A signal may come just after a stop was requested, while the member still looks
-            # healthy. So the flags are left to expire.
+            # A signal has interrupted the agent, perhaps just after it requested a stop, while the
+            # member still looks healthy. Releasing the turn could let a second member stop, so only
+            # end the renewals and let the flags expire.
             self._ended.set()
 
     @property
@@ -224,8 +225,8 @@ class Turn:
     def _is_confirmed(self, readings: Sequence[FlagsReading]) -> bool:
         """Return whether a majority of the voters confirms this run's flag.
 
-        A voter whose etcd keeps no flags counts as confirming, or its cluster could never be
-        restarted.
+        A voter whose etcd keeps no flags counts as confirming. Otherwise a cluster of such voters
+        could never be restarted.
         """
         agree = [each.shows(self._holder) or self._holder not in each.flags for each in readings]
         return sum(agree) >= self._majority

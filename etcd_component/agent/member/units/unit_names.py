@@ -46,10 +46,11 @@ def observe_etcd(name: str) -> LoadedUnit:
 
 
 def _observe(name: str, *, runs_etcd: bool) -> LoadedUnit:
-    # systemd shows a template only through an instance.
+    # systemd shows a template unit only through an instance, so ask for an instance named `any`.
     asked = name.replace("@.", "@any.")
     state, own = systemd.show(asked), paths.UNITS / name
-    # systemd does not know of a file that was written since its last reload.
+    # systemd does not know of a unit file that was written since its last reload, so look for the
+    # file in /etc first.
     file = own if own.exists() else Path(state.file)
     is_foreign = files.has_content(file) and not files.is_ours(file)
     is_alias = state.name not in {"", asked}
