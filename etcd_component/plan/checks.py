@@ -57,7 +57,10 @@ class CheckStage(Enum):
     PRECONDITION = auto()
     """Refusals that are shown alone, because the checks of EDIT would add misleading advice."""
     EDIT = auto()
-    """The edit is compared with the state, and with `observe.edit`. Most refusals belong here."""
+    """The edit is compared with the state, and with what `observe.edit` has found out.
+
+    Most refusals belong here.
+    """
     MACHINES = auto()
     """New, moved and replaced machines have answered."""
     ABSENT = auto()

@@ -30,8 +30,9 @@ def refuse_conflicts(plan: ClusterPlan) -> Iterator[PlanProblem]:
     asked = plan.operations
     moves = any(each.operation is Operation.MOVE for each in asked)
     if moves and not operations.has_reached_version(plan):
-        # A member that moves is down, and the first member does not change its version while
-        # another is down. So a version change that has reached no member cannot block the move.
+        # A member that moves is down, and no member begins a version change while another is down.
+        # A version change that has reached no member would then block the move forever, so ignore
+        # that version change.
         minor = {Operation.UPGRADE, Operation.DOWNGRADE}
         situation = replace(situation, under_way=situation.under_way - minor)
     if found := [*_refuse_requests(plan, situation, asked)]:

@@ -32,11 +32,11 @@ class HostingMachine:
     node: Node
     instance: Instance | None
     is_new: bool
-    """The update installs it from scratch."""
+    """The update installs the instance or the monitor on this machine from scratch."""
     is_replaced: bool = False
-    """Pulumi has replaced a resource that its address comes from."""
+    """Pulumi has replaced a resource that the machine's address comes from."""
     moves: bool = False
-    """Its member had another address."""
+    """The machine's member had another address in the last update."""
 
     def reason_to_wait(self, answer: Answer) -> str:
         """Return the reason to wait for this machine; empty if there is none."""
@@ -111,7 +111,10 @@ class PatroniView:
     alarms: Collection[str] | None = ()
     """The kinds of the active alarms; None if unknown. They are read only if there is a scope."""
     learners: Sequence[ObservedMember] = ()
-    """The learners that are not hidden. They are queried only if the update stops a voter."""
+    """The learners that advertise a client URL which Patroni can pick.
+
+    They are queried only if the update stops a voter.
+    """
 
     @property
     def write_obstacle(self) -> str:
@@ -152,15 +155,18 @@ class LoginsView:
     is_cure: bool = False
     """Whether an alarm may be stopping etcd's writes, and the update may clear that alarm."""
     bundles: Mapping[str, ClientBundle] = field(default_factory=dict, repr=False)
-    """The recorded files of each client with `hosts`."""
+    """The endpoints, login and certificates in the state, for each client with `hosts`."""
     deliverable: frozenset[str] = frozenset()
-    """The clients of Patroni whose bundle has a certificate, and a password that etcd accepts."""
+    """The clients of Patroni whose recorded files can be written to their servers.
+
+    The state has a certificate for each, and a password that etcd accepts.
+    """
     reports: Mapping[str, Mapping[str, DeliveryReport]] = field(default_factory=dict)
     """The reports of the servers, by client and address."""
     is_corrected: bool = False
     """Whether the reports are from after the update's attempt to correct the logins."""
     skipped: str = ""
-    """Why no server was asked."""
+    """Why no server in `hosts` was asked to try its login; empty if they were asked."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,21 +191,25 @@ class Observations:
     restart_pending: Collection[str] = ()
     """The members that the update restarts, although the state shows no reason.
 
-    Their files were edited by hand, or an interrupted update has joined them without recording
-    that.
+    Either their files were edited by hand, or an interrupted update has joined them without
+    recording the join.
     """
     before_replacement: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
     """The members that etcd lists, for each cluster in which Pulumi replaces a member."""
     endpoints: Mapping[str, Mapping[str, Endpoint]] = field(default_factory=dict)
     """The answers of the members that Patroni must know when others stop, by cluster and name.
 
-    Only a preview fills this field.
+    A preview predicts from them how long the update waits for Patroni. An update leaves this field
+    empty.
     """
     clocks: Mapping[str, int] = field(default_factory=dict)
     """The time on each node, by instance, if the CA seems to be expired or not yet valid."""
     machines: Mapping[HostingMachine, Answer] = field(default_factory=dict)
     beside_absent: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
-    """The member list of each cluster that gets a higher quota without some of its machines."""
+    """etcd's member list, by cluster, if the update skips machines that are down.
+
+    The check of a higher quota uses the list to decide whether the other members can restart.
+    """
     silent_ports: Sequence[SilentPort] = ()
     uploads: Mapping[str, UploadTrial] = field(default_factory=dict)
     """The results of the upload tests, by the name of the instance or of the monitor."""
@@ -215,7 +225,10 @@ class Observations:
     damaged_data: Collection[str] = ()
     """The voters that stay while others leave, but could not start again with their data."""
     sound_data: Collection[str] = ()
-    """The members that leave with complete data; queried only if all voters are damaged."""
+    """The leaving members whose data is complete.
+
+    They are queried only if all voters that stay have damaged data.
+    """
     refused_logins: Mapping[str, Failure] = field(default_factory=dict)
     """Why an SSH login fails on a machine that is up, by the name of its instance or monitor."""
     unanswered_logins: Mapping[str, str] = field(default_factory=dict)

@@ -53,8 +53,8 @@ def only_removes_clients(plan: ClusterPlan) -> bool:
         return False
     operations = {each.operation for each in plan.operations}.difference(DETAILS)
     if all(each.changes_only_scheme for each in plan.restarting):
-        # Restarts that only change a learner's URL scheme do not count, because an update that
-        # leaves out a machine postpones them.
+        # Ignore restarts that only change the scheme of a learner's client URL, because an update
+        # that skips an unreachable machine postpones those restarts.
         operations.discard(Operation.RESTART)
     return not (previous.under_way or operations)
 
@@ -68,7 +68,8 @@ def find_reverted(plan: ClusterPlan) -> Iterator[OperationRequest]:
     adopted = previous.adoption.found
     denial: str
     if adopted and previous.adoption.is_pending:
-        # Until the adoption has changed a node, the ID in `etcd_adopt` may be corrected.
+        # Until the adoption has changed a node, the ID in `etcd_adopt` may be corrected. So another
+        # ID counts as a revert only after that, but a deleted ID always does.
         is_bound = not settings.adopt or previous.adoption.has_begun
         if is_bound and settings.adopt != adopted.cluster_id:
             denial = Text('{etcd_adopt} must stay "{id}"', id=adopted.cluster_id)
@@ -169,7 +170,8 @@ def _version_requests(plan: ClusterPlan) -> Iterator[OperationRequest]:
     wanted = plan.cluster.settings.version
     behind = [each for each in _running_versions(plan) if version.is_change(each, wanted)]
     if behind:
-        # A change that skips a minor version has a refusal of its own.
+        # Yield no request for a change that skips a minor version, because another check refuses
+        # that change.
         if not version.skip_objection(minor_of(behind[0]), minor_of(wanted)):
             yield from _request_version_change(behind[0], wanted)
     elif release := plan.previous.release:
@@ -189,7 +191,8 @@ def _setting_requests(plan: ClusterPlan) -> Iterator[OperationRequest]:
     yield from _request_for(Operation.RESTART, names_of(plan.restarting), "cannot restart")
     if any(each.raises_quota for each in plan.present):
         yield OperationRequest(Operation.RAISE_QUOTA, Text("{etcd_quota} cannot be raised"))
-    # An edit that skips steps has a refusal of its own, which names them all.
+    # Yield no request for an edit that skips steps of the CA rotation, because `ca_rotation`
+    # refuses that edit and names all the steps.
     if plan.pki.rotation.takes_step and not ca_rotation.skips_steps(plan):
         yield OperationRequest(Operation.CA_ROTATION, "the CA cannot be rotated")
     if plan.access.cert_logins.turns_on:

@@ -27,7 +27,7 @@ class PlanProblem:
     afterwards: str | None = None
     """The text that replaces a warning at the end of a successful update.
 
-    If it is empty, the warning is dropped then. If it is None, the whole warning still holds.
+    An empty text drops the warning then. None means that the whole warning still holds.
     """
     separator: str = "; "
     """What the message has between the text and the remedy."""
@@ -49,8 +49,8 @@ class PlanProblem:
     def as_message(self) -> Message:
         """Return the warning as a `Message`, for printing.
 
-        Leave `Message.subjects` empty, because a check may find several problems with one code in
-        one place.
+        Leave `Message.subjects` empty. A check may find several problems with one code in one
+        place, and equal subjects would merge them.
         """
         return Message(
             join(": ", filter(None, (self.place, self.text))),

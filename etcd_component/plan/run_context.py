@@ -21,7 +21,7 @@ class RunContext:
     needs_all_steps: bool = True
     """The update runs all its steps, and ends at the first one that fails."""
     is_update: bool = True
-    """False for a destroy or a refresh that runs the program."""
+    """Whether the run is `pulumi up` or its preview, and not a destroy or a refresh."""
     is_limited: bool = False
     """`--target` or `--exclude` leaves out resources."""
     targets: tuple[str, ...] = ()
@@ -37,7 +37,10 @@ class RunContext:
     has_prerequisites: bool = False
     """A component depends on other resources, so its SSH logins may work only once those exist."""
     can_check_restores: bool = True
-    """False under mocks that have neither the snapshot nor the state of a restore."""
+    """Whether the checks of a restore can run.
+
+    They cannot under Pulumi's mocks, which have neither the snapshot nor the state of a restore.
+    """
     has_sudo_password: bool = False
     stack: str = ""
     """The name of the stack, for commands in advice."""

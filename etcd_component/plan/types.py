@@ -69,7 +69,10 @@ class MovePlan:
     is_pending: bool
     """The cluster may not know the new peer URL yet."""
     expects_data_from: str
-    """The former address, if the node must find the member's data; otherwise empty."""
+    """The member's former address, if the node must find the member's data on the new one.
+
+    Empty if the node need not check for that data.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,14 +84,14 @@ class NodePlan:
     is_reinstalled: bool
     """The update uploads all files, because the machine may lack any of them."""
     is_half_removed: bool
-    """A removal was begun and then undone.
+    """The removal of the instance was begun and then undone.
 
-    It may have deleted the agent or left services behind, so the claim runs again.
+    The removal may have deleted the agent or left services behind, so the claim runs again.
     """
     prunes: tuple[str, ...]
     """The services that the claim removes, because they are neither declared nor in the state."""
     needs_guard_first: bool
-    """The machine may hold a member whose guard step, which blocks an uninstall, is missing.
+    """The machine may hold a member that lacks its step `guard`, which blocks an uninstall.
 
     The update then blocks the uninstall before it claims the machine.
     """
@@ -99,15 +102,18 @@ class NodePlan:
     corrects_address: bool
     """An earlier update tried to install the instance at another address, and it never joined."""
     origin: tuple[str, ...]
-    """The address, data directory and role with which the instance joins, kept in the state."""
+    """The address, data directory and role (voter or learner) with which the instance joins.
+
+    The state keeps them, so that later changes can be refused.
+    """
     corrects_origin: bool
-    """An earlier update recorded another `origin`, and the instance never joined."""
+    """The instance never joined, and gets another address, data directory or role than before."""
     changes_resource_ids: bool
     """The machine comes from other Pulumi resources than in the last update."""
     data_notices: tuple[str, ...]
-    """The recorded names of the resources that show in a preview what happens to the data.
+    """The recorded names of the resources whose names tell a preview what happens to the data.
 
-    The update renames those resources, so that Pulumi does not show them as deleted.
+    The update renames those resources when needed, so that Pulumi does not show them as deleted.
     """
 
 
@@ -132,7 +138,10 @@ class MemberPlan:
     starts_early: bool
     """If the member's etcd is stopped, the update starts it before any join, restart or removal."""
     restarts: bool
-    """Whether a restart is expected, for checks and messages. The agent makes the decision."""
+    """Whether the member is expected to restart.
+
+    Only checks and messages rely on this, because the agent decides on the node.
+    """
     raises_quota: bool
     """The member's installed configuration has a lower quota than the declared one."""
     repeats_rollout: bool
@@ -142,7 +151,10 @@ class MemberPlan:
     repairs: bool
     """Whether this update begins a repair, in the step that claims the node."""
     is_rejoin_raised: bool
-    """`etcd_rejoin` has grown. After a destroy, `rejoins` is also true for an unchanged value."""
+    """`etcd_rejoin` is higher than when the member last joined.
+
+    This differs from `rejoins`, which after a destroy is also true for an unchanged value.
+    """
     is_repair_raised: bool
     """`etcd_repair` has grown since the member joined, so a repair begins or continues."""
     move: MovePlan | None
@@ -196,9 +208,12 @@ class BootstrapPlan:
     """Whether and how the founding members form the cluster, which happens only once."""
 
     is_allowed: bool
-    """If false, instances can only join, because the cluster exists without its founders."""
+    """Whether the founders may form a cluster.
+
+    They may not if the cluster is adopted or has survived a destroy. Instances can then only join.
+    """
     is_first_attempt: bool
-    """No member can run before this update starts it."""
+    """No earlier update can have started a member of this cluster."""
     is_corrected: bool
     """The update replaces the recorded founders, none of which has joined."""
 
@@ -226,10 +241,16 @@ class RestorePlan:
     begun_at: str
     """The seed of an interrupted attempt; empty if there was none."""
     begun_source: str
-    """The backup or kept data with which the restore continues, even if a newer backup exists."""
+    """The backup or kept data that an interrupted attempt has prepared; empty if none.
+
+    The restore continues with that source, even if a newer backup exists.
+    """
     backs_up_first: bool
     to_fence: tuple[Instance, ...]
-    """The members that are lost, so the restore cannot stop them."""
+    """The lost members, which the restore cannot stop.
+
+    The user must keep their machines from serving the former data.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -261,14 +282,15 @@ class AdoptionPlan:
     has_begun: bool
     """An earlier update has claimed a node."""
     is_corrected: bool
-    """`found` replaces the record of an earlier attempt that claimed no node."""
+    """An earlier attempt was recorded but claimed no node, so `found` replaces its record."""
     enables_auth: bool
     """The cluster came without authentication, and has it after the update."""
     orders_guards: bool
-    """The members' steps `guard` still depend on each other, as they did during the adoption.
+    """Whether the members' steps `guard`, which block an uninstall, depend on each other.
 
     During an adoption, deleting such a step restarts its member, so Pulumi must delete one at a
-    time.
+    time. The dependencies stay after the adoption, unless the update lifts `etcd_safeguard` or
+    follows an unfinished destroy.
     """
     notified: frozenset[str]
     """The instances whose nodes already know that the adoption is finished."""
@@ -296,9 +318,9 @@ class OperationRequest:
 
     operation: Operation
     denial: str
-    """The first words of its refusal, such as "etcd-4 cannot join"."""
+    """The first words of the operation's refusal, such as "etcd-4 cannot join"."""
     names: tuple[str, ...] = ()
-    """The instances, users or roles that it concerns; empty for the whole cluster."""
+    """The instances, users or roles that the operation concerns; empty for the whole cluster."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -327,7 +349,8 @@ class ClusterPlan:
     restore_number: int
     """The number of the last restore, pending or not; 0 without one.
 
-    It is an option of the steps' commands, so a new restore runs them again.
+    The number is an option of the steps' commands, so a new restore makes Pulumi run the steps
+    again.
     """
     abandoned_restore: int
     """The number of the unfinished restore that the update gives up; 0 without one."""
@@ -354,7 +377,10 @@ class ClusterPlan:
     reads_clock: bool = False
     """A step needs the present time of the machine that runs Pulumi."""
     hides_learners_first: bool = False
-    """Hidden learners restart before the voters. In a recovery they restart after them."""
+    """Whether the learners that are hidden from Patroni restart before the voters.
+
+    In a recovery, or while an operation is unfinished, they restart after the voters.
+    """
     deferral: Deferral | None = None
     """What the update leaves pending because a Patroni may be unable to log in again.
 
@@ -395,8 +421,8 @@ class ClusterPlan:
         """All instances, in the order of their rollouts."""
         hidden = [each for each in self.members.values() if each.is_hidden]
         others = [each for each in self.members.values() if not each.is_hidden]
-        # An update with a deferral only repairs the cluster, so as in a recovery the hidden
-        # learners come last.
+        # An update with a `deferral` only repairs the cluster. A broken learner must not block that
+        # repair, so put the hidden learners last.
         is_first = self.hides_learners_first and not self.deferral
         return [*hidden, *others] if is_first else [*others, *hidden]
 
@@ -442,7 +468,7 @@ class StackPlan:
     run: RunContext = field(default_factory=RunContext)
     observed: Observations = field(default_factory=Observations, repr=False)
     refusals: tuple[PlanProblem, ...] = ()
-    """The refusals of the stages that `checks.run_stages` has run. It sets `warnings` too."""
+    """The refusals from the stages of checks that `checks.run_stages` has run."""
     warnings: tuple[PlanProblem, ...] = ()
 
     def cluster(self, name: str) -> ClusterPlan:

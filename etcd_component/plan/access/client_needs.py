@@ -25,7 +25,8 @@ def build_plan(plan: ClusterPlan) -> Iterator[ClientNeed]:
     """Derive from the rest of the plan what the update asks of which clients."""
     settings = plan.cluster.settings
     declared: dict[str, str] = {each.name: each.kind for each in settings.clients}
-    # These are signs of programs whose kind the inventory does not name.
+    # Plain users, Pigsty's paths and an adoption suggest programs that are not declared as clients,
+    # so the advice must also cover programs of an unknown kind.
     has_others = bool(settings.users or settings.pigsty_paths or plan.adoption)
     unknown = _KINDS | {table.VIP_MANAGER} if may_have_vip_manager(plan) else _KINDS
     found = [*_needs(plan), *_cert_login_needs(plan)]
@@ -38,7 +39,8 @@ def build_plan(plan: ClusterPlan) -> Iterator[ClientNeed]:
         clients = tuple(name for name in users or declared if name in declared)
         served = {name: coverage.successors(plan, name) for name in users or declared}
         others = {name for name, successors in served.items() if not successors}
-        # Without any declared client, Patroni may well log in as root.
+        # If no client is declared, Patroni may log in as root, so do not assume that all programs
+        # are known.
         knows_all = others <= {*clients} if users else bool(declared) and not has_others
         by_hand = frozenset(declared[name] for name in clients if name in others)
         by_hand |= frozenset() if knows_all else unknown
@@ -100,7 +102,8 @@ def _member_needs(plan: ClusterPlan) -> Iterator[table.Need]:
             yield table.STRICTER_LOGINS
     voters = (each for each in map(previous.instance, previous.members) if not each.is_learner)
     former = {each.client_url for each in voters if not each.is_removed_as_lost} - {""}
-    # A destroy that is taken back has deleted the records of members that still serve.
+    # An unfinished destroy has deleted the records of members that still serve. The recorded
+    # endpoints are then incomplete, so do not compare them.
     if former and not plan.unfinished_destroy and former != {*cluster.client_urls}:
         yield table.SOME_ENDPOINTS if former & {*cluster.client_urls} else table.ALL_ENDPOINTS
     if plan.settings.changes_token_kind or plan.pki.token_key.is_replaced:

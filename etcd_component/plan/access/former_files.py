@@ -31,7 +31,10 @@ class OutdatedFiles:
     """The most outdated files that a client may still have, compared with its cluster."""
 
     endpoints: tuple[str, ...]
-    """The former list with the fewest current endpoints; empty if they have not changed."""
+    """The former endpoint list that has the fewest current endpoints.
+
+    Empty if the endpoints have not changed.
+    """
     remaining: tuple[str, ...]
     """The entries of `endpoints` that are still voters."""
     end: int

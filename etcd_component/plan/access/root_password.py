@@ -20,7 +20,8 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> RootPasswordPlan:
     """Compare the declared generation and password with those in the state."""
     given, number = cluster.settings.root_password, cluster.settings.root_password_generation
     passwords = previous.access.root_passwords
-    # An interrupted update may have recorded the new password, and not set it.
+    # An interrupted update may have recorded the new password without setting it in etcd, so an
+    # unfinished rotation also counts as unset.
     is_unset = number not in passwords or Operation.PASSWORD_ROTATION in previous.under_way
     is_repeated = given == passwords.get(number - 1, "")
     is_edited = bool(given) and recorded(previous, cluster) not in {"", given}

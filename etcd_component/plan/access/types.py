@@ -25,7 +25,7 @@ class RootPasswordPlan:
     is_first: bool
     """The stack has no ID yet, so this is the cluster's first generation, whatever its number."""
     is_recorded: bool
-    """The state already has a password of this generation."""
+    """The state already has root's password of the declared generation."""
     is_corrected: bool
     """The configured password replaces one that a refused adoption has left in the state."""
     releases_next: bool

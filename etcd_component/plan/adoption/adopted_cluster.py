@@ -68,14 +68,15 @@ def from_inspection(cluster: Cluster, members: Sequence[Found]) -> Cluster:
         first.origin,
         tuple(instance.name for instance in cluster.present),
         first.version,
-        # A learner does not report whether authentication is enabled.
+        # A learner does not report whether authentication is enabled, so count it as enabled unless
+        # a member reports that it is off.
         auth=all(found.access.enabled is not False for found in members),
         named_peers=all(
             cluster.name in port.names for found in members for port in (found.client, found.peer)
         ),
         backup_stack=_backup_stack(members),
     )
-    # A node may have root's password in a file.
+    # If root's password is not configured, use one that was found in a file on a node.
     revealed = (found.access.root_password for found in members)
     password = settings.root_password or next(filter(None, revealed), None)
     cluster = replace(cluster, settings=replace(settings, root_password=password))
@@ -99,7 +100,8 @@ def _with_adoption(cluster: Cluster, adoption: Adoption, *, has_auth: bool) -> C
 def _backup_stack(members: Sequence[Found]) -> str:
     """Return the suffix of the backup names of the members' former stack; empty without one."""
     installed = [found.installed for found in members if found.installed]
-    # A cluster that was adopted before has the ID of an even earlier stack in its settings.
+    # If the former stack had itself adopted the cluster, the backups are named after an even
+    # earlier stack. So prefer the ID in the members' backup settings.
     named = (json.loads(each.backup).get("stack") for each in installed if each.backup)
     return str(next(filter(None, named), stack_of(installed[0].owner) if installed else ""))
 

@@ -12,9 +12,10 @@ from etcd_component.plan.types import ClusterPlan
 
 
 def delivering_clients(plan: ClusterPlan, prefix: str) -> list[Client]:
-    """Return the clients with `hosts` whose keys cover a scope.
+    """Return the Patroni clients with `hosts` whose key prefix covers a scope's `prefix`.
 
-    Return none if a client without `hosts` covers the scope with a longer prefix.
+    Return an empty list if a client without `hosts` covers the scope with a longer prefix than
+    theirs.
     """
     clients = plan.cluster.settings.clients
     covering = [c for c in clients if c.kind == PATRONI and prefix.startswith(c.permission.key)]

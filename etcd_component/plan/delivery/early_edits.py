@@ -144,7 +144,7 @@ class Evidence:
         return tuple(dict.fromkeys(str(each) for each in found if prefix in each.prefixes))
 
     def logins_in_use(self, prefix: str) -> set[tuple[str, str]]:
-        """Return the user that each running Patroni of a scope is set to, with its server."""
+        """Return the etcd user and the server's address of each running Patroni of a scope."""
         return {
             (lasting_user(program.settings.user), address)
             for reports in self._reports.values()
@@ -168,7 +168,7 @@ class Evidence:
     def _delivered_scopes(self) -> ScopesReading:
         """Return Patroni's keys without the scopes whose files the user copies by hand.
 
-        Those scopes have a check of their own.
+        Those scopes are checked separately.
         """
         reading = self.view.reading
         scopes = (
@@ -204,7 +204,8 @@ class Evidence:
 def _compare_with_edit(report: DeliveryReport, invalidation: Invalidation) -> DeliveryReport:
     """Return the report, with its certificates marked as outdated if the edit breaks them.
 
-    The original report compares the certificates with the state instead.
+    The original report marks the certificates that differ from the state, even if they still work
+    after the edit.
     """
 
     def compared(seen: FoundSettings) -> FoundSettings:

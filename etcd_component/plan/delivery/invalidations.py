@@ -34,7 +34,10 @@ class Invalidation:
     Any other client is checked only if one of its programs is seen with files that the edit breaks.
     """
     has_begun: bool
-    """Whether a member has the edit already, so that a refusal would leave it half done."""
+    """Whether some member already has the edit.
+
+    A refusal would then leave the edit half applied, so the update only warns.
+    """
     first_step: str = ""
     """The edit that creates the new credentials, as advice; empty if they exist."""
 
@@ -65,8 +68,8 @@ def find_all(plan: ClusterPlan) -> list[Invalidation]:
 def pause_suffices(plan: ClusterPlan, prefix: str) -> bool:
     """Return whether pausing Patroni is enough to allow a TLS change that cuts off a scope.
 
-    It is not if the update changes the signer, removes a CA or revokes a certificate at once, and
-    the scope's client has `hosts` before or after the edit.
+    A pause is not enough if the update changes the signing CA, removes a CA or revokes a
+    certificate at once, and the scope's client has `hosts` before or after the edit.
     """
     had_hosts = any(
         each.kind == PATRONI and prefix.startswith(each.permission.key) and not each.delivery

@@ -36,7 +36,8 @@ _FIXED_LOGIN = "it reads its login from a variable, a flag or a file that update
 def are_predicted(plan: ClusterPlan) -> bool:
     """Return whether the checks before the update look for servers that will be locked out.
 
-    They do not during a recovery, which must not be delayed.
+    The checks do so if a demotion is accepted while credentials of Patroni or vip-manager are
+    rotated. They are skipped in a recovery, which must not be delayed.
     """
     kinds = {each.kind for each in plan.delivery.rotations.unfinished}
     is_recovery = any(each.operation in RECOVERIES for each in plan.operations)

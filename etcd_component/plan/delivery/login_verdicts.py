@@ -58,7 +58,7 @@ class Trial:
 
     @property
     def program(self) -> ClientProgram:
-        """Patroni's settings, or only the error if the server could not compare them."""
+        """The Patroni as its server reports it, or a placeholder with only the server's error."""
         key = self.login.renamed_to or self.login.member
         own = (each for each in self.report.programs if each.member_key == key)
         unknown = ClientProgram(problem=self.report.error or self.login.error)
@@ -149,7 +149,9 @@ def find_blocking(plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
 def judge_update(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> UpdateVerdict:
     """Decide whether the update proceeds, is refused or is deferred.
 
-    An unsafe update is refused, unless it has urgent work that no other edit could do alone.
+    An update that a Patroni would not survive is refused. It is deferred instead if it has urgent
+    work (a member's repair or a client's new certificate), and the user cannot revert the rest of
+    the edit.
     """
     if not (trials := trials_of(find_blocking(plan, seen))):
         return UpdateVerdict.PROCEED
@@ -162,7 +164,10 @@ def judge_update(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> Updat
 
 
 def renewed_clients(plan: ClusterPlan, trials: list[Trial]) -> list[str]:
-    """Return the rejected clients that get a new certificate, which the next update can deliver."""
+    """Return the clients whose login etcd rejects, and that get a new certificate.
+
+    The next update can deliver that certificate.
+    """
     rejected = {each.client for each in trials if each.login.is_rejected}
     return sorted(name for name in rejected if plan.pki.certificates.clients[name].reissue)
 

@@ -100,7 +100,8 @@ def judge(
             failed = {each.endpoint: each for each in probe.failures}
             reached = tuple(name for name, each in voters.items() if each in probe.reached)
             failures = {name: failed[each] for name, each in voters.items() if each in failed}
-            # With `use_proxies`, Patroni has only the voters that its own settings list.
+            # With `use_proxies`, Patroni knows only the voters that its own settings list, so count
+            # the voters that were not probed as unlisted.
             untried = (name for name in voters if name not in {*reached, *failures})
             unlisted = tuple(untried) if probe.uses_proxies and reached else ()
             reaches.append(Reach(scope, is_primary, address, reached, failures, unlisted))
@@ -135,7 +136,8 @@ def _find_probes(key: str, member: Server, reports: Reports) -> Iterator[tuple[s
         for address, report in servers
         if any(each.is_running and each.member_key == key for each in report.programs)
     }
-    # A Patroni in a container is not seen as a program, but it advertises its server's address.
+    # A Patroni in a container is not found among a server's programs, so fall back to the addresses
+    # that its member key advertises.
     own = running or {*member.hosts}
     probes = [(address, each) for address, r in servers if address in own for each in r.probes]
     yield from ((address, each) for address, each in probes if each.member == key)

@@ -136,7 +136,8 @@ def advise_on_failures(
         return by_hand(Action.LOOK, words)
     words = f"open {join_words(closed)} for {server} in each firewall between them"
     if are_proxies:
-        # Only the server has tried the proxies, so nothing shows that they are up.
+        # Only this server has tried the proxies, so they may be down. Advise checking that before
+        # the firewall.
         words = inflect("make sure that the <proxy runs|proxies run>, and ", closed) + words
     return by_hand(Action.OPEN_PORT, words)
 
@@ -189,7 +190,8 @@ def _warn_of_interruptions(
     for reach in _primaries(seen.reaches):
         if reach.depends_on(moving):
             change = "new address"
-        # A paused Patroni keeps its primary, and finds the member again after the restart.
+        # Do not warn of a restart if Patroni stays paused: it then keeps its primary, and finds the
+        # member again after the restart.
         elif any(reach.depends_on([name]) for name in stopping) and not reach.scope.stays_paused:
             change = "restart"
         else:

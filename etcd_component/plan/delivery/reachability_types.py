@@ -17,7 +17,7 @@ class Reach:
     address: str
     reached: tuple[str, ...]
     failures: Mapping[str, ProbeFailure]
-    """Why Patroni cannot use each of the other voters, by name."""
+    """Why Patroni cannot connect to a voter, by the name of each voter whose probe failed."""
     unlisted: tuple[str, ...] = ()
     """The voters that a Patroni with `use_proxies` lacks in its settings, and never learns of."""
 
@@ -71,6 +71,9 @@ class RemovalCheck:
 
     seen: Reachability
     endpoints: Mapping[str, Endpoint]
-    """The answers of the members' nodes. They are asked only if a Patroni is at risk."""
+    """The status that each member's node reports of its etcd, by name.
+
+    The nodes are asked only if a Patroni is at risk.
+    """
     doubt: str = ""
     """Why the current primaries are not known; empty if they are."""

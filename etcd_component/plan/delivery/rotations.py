@@ -62,7 +62,8 @@ def recorded_clients(previous: ClusterRecord) -> dict[str, tuple[Kind, str]]:
 def _former_clients(previous: ClusterRecord, clients: Sequence[Client]) -> list[CredentialRotation]:
     """Return a rotation for each client that a server may use: the recorded or an empty one.
 
-    `previous.declared` lacks the clients that an interrupted update has created.
+    `previous.declared` lacks the clients that an interrupted update has created, so also take
+    clients from the recorded roles and rotations, and from the configuration.
     """
     recorded = previous.access.rotations.unfinished
     known = dict(_find_half_created(previous, clients))

@@ -119,8 +119,9 @@ def fault(trial: Trial) -> str:
 def _is_at_risk(stack: StackPlan, plan: ClusterPlan) -> bool:
     """Return whether the warning about unchecked logins must mention a demotion.
 
-    It need not for a restore, which has its own warning. Nor need it if the configuration has
-    values that are unknown in a preview, because the update then tries the logins itself.
+    The warning must do so if the update may end a token. A restore is an exception, because it has
+    its own warning. So is a preview with unknown values in the configuration, because the update
+    then tries the logins itself.
     """
     return tokens.may_end(stack, plan) and not (plan.restore or stack.configuration.unknown)
 

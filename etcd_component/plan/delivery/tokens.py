@@ -56,7 +56,8 @@ def repaired_members(stack: StackPlan, plan: ClusterPlan, down: Collection[str])
         *names_of(each for each in plan.staying if each.rejoins or _is_repaired(plan, each)),
         *_removed_members(plan),
     }
-    # A changed setting restarts a learner too, which is no repair.
+    # A changed setting restarts a learner too, which is no repair. So count only members that are
+    # down, or that the edit repairs, rejoins or removes.
     return sorted(
         (_disrupted_members(stack, plan) - serving_voters(stack, plan, down)) & {*down, *named}
     )
@@ -141,7 +142,8 @@ def _removed_members(plan: ClusterPlan) -> set[str]:
 def _may_restart(plan: ClusterPlan, member: MemberPlan) -> bool:
     """Return whether the update may restart a member that it keeps.
 
-    Without a recorded rollout, the state does not show which files the member has loaded.
+    Without a recorded rollout, the state does not show which files the member has loaded, so assume
+    a restart.
     """
     return (
         member.restarts

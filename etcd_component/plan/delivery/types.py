@@ -22,7 +22,7 @@ class Deferral:
     """
 
     serving: frozenset[str]
-    """The serving voters, which only get their files.
+    """The voters that serve clients. The update only writes their files.
 
     Their other steps stay pending, as do the changes of users and roles.
     """

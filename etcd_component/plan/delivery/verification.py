@@ -159,8 +159,8 @@ def needed_by(plan: DeliveryPlan, *rotations: CredentialRotation) -> Successor:
 def with_recorded_servers(client: Client) -> Client:
     """Return the client with its list of servers marked as complete.
 
-    If `hosts` has unresolved Outputs, the servers in the state then stand in for them. A further
-    server is still noticed, because it has a member key in Patroni's scope.
+    If `hosts` has unresolved Outputs, the servers in the state then replace the unknown ones. A
+    server that the state lacks is still noticed, because it has a member key in Patroni's scope.
     """
     return replace(client, delivery=client.delivery and replace(client.delivery, is_complete=True))
 
@@ -189,8 +189,8 @@ def own_programs(reports: Iterable[DeliveryReport]) -> list[ClientProgram]:
 def failed_visit_obstacle(address: str, error: str) -> ServerObstacle:
     """Return the obstacle for a server that could not be inspected.
 
-    It says that the server does not answer only if no other cause is known, such as its host key or
-    sudo.
+    The obstacle names the cause if that is known, such as a wrong host key or a failing sudo.
+    Otherwise it says that the server does not answer.
     """
     if isinstance(error, Failure) and error.kind is not Kind.UNCLEAR:
         return _obstacle(
@@ -390,8 +390,8 @@ def _has_foreign_identity(program: ClientProgram) -> bool:
 def _accounts_for(program: ClientProgram, scope: Scope, member: Server) -> bool:
     """Return whether the program is the Patroni behind a member key.
 
-    A key outlives its Patroni for `ttl`, so a stopped program can match. But a key that is still
-    renewed belongs to another process.
+    A key outlives its Patroni for `ttl`, so a stopped program can match. But a stopped program does
+    not match a key that is still renewed, because another process must be renewing that key.
     """
     has_ended = scope.is_silent(member) or member.state == "stopped"
     is_same = (program.prefix, program.name) == (scope.prefix, member.name)

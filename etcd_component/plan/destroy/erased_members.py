@@ -69,7 +69,8 @@ def find_remains(record: ClusterRecord) -> Remains | None:
         return None
     instances = record.instances.values()
     gone = [each.name for each in instances if not (each.is_claimed or each.lost)]
-    # The cluster's own outputs are deleted last, so they still list the instances that are gone.
+    # An erased instance may have no record left. Pulumi deletes the cluster's own outputs last, so
+    # find such instances in the cluster's endpoints.
     known = {urlsplit(each.declared_client_url).hostname for each in instances}
     hosts = (urlsplit(f"//{endpoint}").hostname for endpoint in record.endpoints)
     gone += [host for host in hosts if host and host not in known]

@@ -26,9 +26,9 @@ class RefusedReplacement(InvalidInventory):
     """
 
     subject = ""
-    """The owners of the resources, such as `cluster a`.
+    """The owners of the refused resources, such as `cluster a`.
 
-    They need not be the clusters that are being checked.
+    An owner may be another cluster than those that are being checked.
     """
 
     @classmethod

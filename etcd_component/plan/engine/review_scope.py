@@ -49,7 +49,8 @@ def advise_on_other_clusters(stack: StackPlan, plan: ClusterPlan) -> Iterator[st
     Use it only in a refusal that does not apply when `--target` leaves this cluster out.
     """
     if name := min(stack.previous.clusters.keys() - {plan.cluster.name}, default=""):
-        # The pattern for the cluster `etcd` would also match the steps of `etcd-b`.
+        # The pattern for a cluster `etcd` would also match the steps of a cluster `etcd-b`. In such
+        # a case, target each instance by its name.
         is_prefix = plan.cluster.name.startswith(f"{name}-")
         owners = sorted(stack.previous.cluster(name).instances) if is_prefix else [name]
         flags = " ".join(f"--target '**::{each}-*'" for each in owners)

@@ -62,9 +62,9 @@ def begins_repair(applied: InstanceRecord, instance: Instance) -> bool:
 def _is_half_removed(
     previous: ClusterRecord, applied: InstanceRecord, destroy: UnfinishedDestroy | None
 ) -> bool:
-    # Without a recorded configuration, the node may be half removed by a destroy or a removal.
-    # Count an unfinished join too: if an update has declared the instance again since its removal
-    # began, the state shows a join instead.
+    # If the state has no etcd configuration for the instance, a destroy or a removal may have
+    # stopped halfway on its node. Count an unfinished join too: if an update has declared the
+    # instance again since its removal began, the state shows a join instead.
     if applied.config is None:
         return bool(destroy or previous.under_way & {Operation.SHRINK, Operation.GROW})
     # A removal that cannot reach the machine still deletes the rollout (the step that restarts the

@@ -132,7 +132,7 @@ def _warn_of_first_uses(before: Login, after: Login, *, is_preview: bool) -> Ite
 
 
 def _describe_loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str:
-    """Return what the machine has lost, unless this update brings it back."""
+    """Return what the machine has lost; empty if nothing, or if this update restores it."""
     member, has_data = plan.members[instance.name], plan.previous.instance(instance.name).is_present
     if NO_DATA in answer.output and has_data and not member.rejoins:
         return Coded(

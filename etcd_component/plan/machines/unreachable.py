@@ -26,15 +26,15 @@ def instances_to_probe(plan: ClusterPlan) -> list[Instance]:
     if plan.adopting or plan.restore or plan.moving:
         return []
     if plan.unfinished_destroy:
-        return []  # The steps that the destroy has deleted are created again on every machine.
+        return []  # The update must recreate the deleted steps on every machine, so leave none out.
     return [each.instance for each in plan.staying] if may_raise_quota(plan) else []
 
 
 def may_raise_quota(plan: ClusterPlan, members: Sequence[ObservedMember] = ()) -> bool:
     """Return whether a member may get a higher quota.
 
-    The state does not show which quota the members have after an interrupted rollout. Such a
-    rollout therefore counts as a raise, unless `members` report their quotas.
+    After an interrupted rollout, the state does not show which quota the members have. So assume
+    that the quota rises then, unless `members` report their quotas.
     """
     if any(each.quota for each in members):
         return defrag.raises_quota(members, plan.cluster.settings.quota_bytes)

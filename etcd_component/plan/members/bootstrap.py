@@ -22,9 +22,10 @@ def build_plan(
     destroy: UnfinishedDestroy | None,
 ) -> BootstrapPlan:
     """Decide whether the instances may form a cluster, and whether they have tried before."""
-    # Members can run only if the stack has an ID (`owner`) or adopts a cluster, because a node that
-    # has a member refuses a new ID. After a failed first update the ID exists, so members may run
-    # that the state does not show.
+    # Call this the first attempt only if no member can be running. Members can run only if the
+    # stack has an ID (`owner`) or adopts a cluster, because a node that has a member refuses a new
+    # ID. After a failed first update the ID exists, so members may run that the state does not
+    # show.
     may_run = previous.instances or previous.owner or (adoption and adoption.is_pending)
     has_other_founders = bool(previous.founders) and previous.founders != cluster.founders
     return BootstrapPlan(
@@ -62,7 +63,7 @@ def find_unjoined_removals(
         was_installed = state.is_claimed or destroy
         if url is None and model is not None and was_installed and state.address:
             url = replace(model, node=replace(model.node, address=state.address)).peer_url
-        # A restore drops all former members anyway.
+        # Plan no removal in a restore, which drops all former members anyway.
         if url is None and model is None and not restore and _may_have_joined(state, destroy):
             url = state.declared_peer_url or None
         if url is not None and (model is None or model.peer_url != url):

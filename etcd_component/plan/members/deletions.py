@@ -104,7 +104,8 @@ def _logins_problem(outdated: Sequence[OutdatedLogin]) -> PlanProblem:
         )
         for each in outdated
     ]
-    if all(kind_of(each.reason) for each in outdated):  # Each of these reasons has its own remedy.
+    # Each reason includes a remedy, so add none.
+    if all(kind_of(each.reason) for each in outdated):
         text = Coded(
             "deletions-would-fail",
             "These deletions would fail, so nothing is deleted:\n{failed}",

@@ -53,8 +53,8 @@ def _is_recovery(plan: ClusterPlan) -> bool:
         _RECOVERIES.intersection(each.operation for each in plan.operations)
         or plan.pki.expired_ca
         or plan.members_to(MemberAction.SKIP)
-        # A change of the defragmentation timers may be a recovery, because they clear a NOSPACE
-        # alarm.
+        # The defragmentation timers clear a NOSPACE alarm, so count a change of the timers as a
+        # recovery.
         or defrag.switch
         or defrag.settings
     )

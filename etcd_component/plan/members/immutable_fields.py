@@ -13,7 +13,7 @@ from etcd_component.plan.types import ClusterPlan
 def origin(instance: Instance) -> list[str]:
     """Return an instance's origin: the address, data directory and role with which it joins.
 
-    A Pulumi Stash keeps this value in the state.
+    The role is "voter" or "learner". A Pulumi Stash keeps the origin in the state.
     """
     return [instance.node.address, instance.data_dir, "learner" if instance.learner else "voter"]
 

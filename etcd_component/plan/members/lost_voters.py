@@ -14,7 +14,7 @@ from etcd_component.text.words import join_words
 def refuse_removal_without_quorum(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse lost voters that the others cannot remove, because they have no quorum."""
     if plan.restore:
-        return  # A restored cluster has a quorum again.
+        return  # A restore forms a new quorum, so there is nothing to refuse.
     previous = plan.previous
     members = previous.members
     marked = [instance.name for instance in plan.cluster.instances if instance.lost]

@@ -67,7 +67,8 @@ def build_plan(
             was_hidden=hides_client_url(applied.etcd_config)
             or (is_promoted and changes_only_scheme),
             starts_early=repairs or _gets_new_files(applied, cluster, files),
-            # The promotion restarts a hidden learner, so its rollout finds nothing to do.
+            # A learner that is hidden from Patroni restarts with its real client URL when it is
+            # promoted. If nothing else changes, do not count a restart in the rolling restart too.
             restarts=is_reached and is_outdated and not (is_promoted and changes_only_scheme),
             raises_quota=0 < quota_in(applied.etcd_config) < cluster.settings.quota_bytes,
             repeats_rollout=applied.has_other_files,

@@ -35,8 +35,8 @@ def count_moves(previous: ClusterRecord, instance: Instance) -> int:
 def _expects_data_from(previous: ClusterRecord, instance: Instance, restored: int) -> str:
     """Return the former address of a member whose data must be found at its new one, or "".
 
-    The value is an input of a step. It stays after the move until a rejoin, repair or restore,
-    because otherwise the next update would see a change.
+    The value is an input of a Pulumi resource. Keep it after the move, until a rejoin, repair or
+    restore, because the next update would otherwise see a changed input.
     """
     if previous.moves(instance):
         return previous.instances[instance.name].address
@@ -70,7 +70,7 @@ def refuse_without_certificate(plan: ClusterPlan) -> Iterator[PlanProblem]:
 def refuse_for_learners(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse a new peer URL for a learner if the running etcd release mishandles that change."""
     if plan.restore:
-        return  # The members of a restored cluster join anew.
+        return  # A restore makes all members join anew, so no peer URL is changed.
     versions = [plan.previous.version_of(each) for each in plan.cluster.present]
     for instance in plan.cluster.present:
         applied = plan.previous.instance(instance.name)

@@ -182,9 +182,10 @@ def _refuse_change_of_cluster(
             if holder is None or holder.cluster == cluster.name or instance.name in members:
                 continue
             if occupants.get((cluster.name, holder.address)) == instance.name:
-                continue  # The state is older than the move.
+                # The machine already holds the new instance, so only the state is outdated.
+                continue
             if holder.cluster in missing and not members:
-                continue  # Refused as a renamed cluster.
+                continue  # `_refuse_renaming` refuses this case.
             yield PlanProblem(
                 holder.address,
                 Coded(
@@ -221,7 +222,8 @@ def _refuse_protected(
             continue
         names = join_words([instance.name for instance in protected])
         if all(successor(each, occupants) for each in protected):
-            # No update can lift the protection, because the machines refuse these instances' steps.
+            # These instances' machines hold other instances by now, and refuse the former ones'
+            # steps. No update can lift the protection then, so advise repairing the state.
             yield PlanProblem(
                 f"cluster {name}",
                 Coded(

@@ -18,7 +18,7 @@ from etcd_component.state.records.monitor import MonitorMachine, MonitorRecord
 
 _CA_DAYS: Final = 7300
 _CERTIFICATE_DAYS: Final = 800
-"""Browsers refuse the certificate of a server that is valid for longer than 825 days."""
+"""The validity of the monitor's certificate. Browsers refuse more than 825 days."""
 
 
 def plan_monitor(

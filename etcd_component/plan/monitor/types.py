@@ -13,7 +13,7 @@ class MonitorAction(Enum):
 
     INSTALL = auto()
     MOVE = auto()
-    """Its machine has a new address."""
+    """The monitor's machine has a new address."""
     RECONFIGURE = auto()
     KEEP = auto()
     IGNORE_LOST = auto()
@@ -45,7 +45,10 @@ class RemovedMonitor:
     is_retained: bool
     deletes_data: bool
     deleted_with: str
-    """If Pulumi also deletes the resource of this name, it skips the uninstall."""
+    """The resource in the monitor's Pulumi option `deleted_with`.
+
+    If Pulumi deletes that resource too, it skips the monitor's uninstall.
+    """
 
 
 @dataclass(frozen=True, slots=True)

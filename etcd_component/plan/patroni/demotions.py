@@ -33,8 +33,8 @@ _MOST_NAMES = 8
 _NO_DELETION = frozenset({Operation.DESTROY, Operation.SHRINK, Operation.ADOPTION})
 """The operations during which an undeclared cluster does not count as a new deletion.
 
-The cluster may be half deleted already, or in an adoption is only returned to the tool that ran it
-before.
+After a destroy or a shrink has begun, the cluster may be half deleted already. During an adoption,
+a deletion only returns the cluster to the tool that ran it before.
 """
 
 
@@ -43,8 +43,8 @@ def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
     if plan.mode is Mode.CREATE:
         return False
     if _recovers_cluster(plan):
-        # No recovery waits for the keys. Only the preview of a restore reads them, to decide
-        # whether to advise a pause.
+        # A recovery must not be delayed, so do not read the keys for it. The exception is the
+        # preview of a restore, which needs the keys to decide whether to advise a pause.
         may_pause = any(PATRONI in each.kinds for each in plan.client_needs)
         return is_preview and may_pause and bool(plan.restore and not plan.restore.wanted.survivor)
     # A plain restart is never refused, so a preview reads the keys for it only if a Patroni is

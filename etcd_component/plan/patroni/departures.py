@@ -53,7 +53,8 @@ def find_all(plan: ClusterPlan) -> Iterator[Departure]:
     for each in plan.staying:
         rest = meanwhile.keys() - {each.name}
         restarts = each.name in after and (each.restarts or each.repeats_rollout)
-        # A single other voter has no quorum during the restart, so knowing it is of no use.
+        # A single other voter has no quorum during the restart, so do not wait for Patroni to learn
+        # of that voter.
         if restarts and len(rest) > 1 and founders.isdisjoint(rest):
             yield from departure(DepartureKind.RESTART, [each.name], meanwhile)
     yield from departure(DepartureKind.REMOVAL, leaving, after)
@@ -94,11 +95,12 @@ def _founders(plan: ClusterPlan) -> frozenset[str]:
 
 def _delays_recovery(plan: ClusterPlan, change: DepartureKind) -> bool:
     if change is DepartureKind.REMOVAL:
-        return False  # Members leave after all other steps.
+        return False  # Members leave after all other steps, so this wait delays no recovery.
     if plan.pki.replaces_expired_ca:
         return True
     if change is DepartureKind.RESTART:
         return any(each.raises_quota for each in plan.staying)
     # Lost members are removed, and damaged ones rejoin, after the moves and before the restarts. A
-    # wait before a new endpoint or a loss would hold back those steps.
+    # wait before a new endpoint or a loss would hold back those steps, so it delays a recovery if
+    # the update has any of them.
     return bool(_lost_members(plan) or plan.rejoining)

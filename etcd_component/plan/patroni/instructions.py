@@ -89,7 +89,10 @@ class Instructions:
         return steps
 
     def _advise_on_patronictl(self, scopes: Sequence[Scope]) -> str:
-        """Explain how to run `patronictl` for all these scopes. It changes one group at a time."""
+        """Return advice on how to run `patronictl` for all these scopes.
+
+        With Citus, `patronictl` changes one group at a time, so the advice lists the groups.
+        """
         prefixes = {each.prefix for each in self._seen.reading.scopes}
         whole = {each.prefix: client_prefix(each.prefix, prefixes) for each in scopes}
         groups = sorted({int(own.split("/")[-2]) for own in whole if whole[own] != own})
@@ -115,6 +118,6 @@ def note_blocked_recovery(plan: ClusterPlan) -> Iterator[str]:
 
 def setting_to_accept(scopes: Iterable[str], accepted: Sequence[str]) -> str:
     """Return the setting that accepts the demotion in these scopes too."""
-    # Without quotes, YAML would not read a name such as `no` or `1.0` as text.
+    # Quote each name, because YAML would not read a bare `no` or `1.0` as text.
     quoted = (json.dumps(name, ensure_ascii=False) for name in dict.fromkeys((*accepted, *scopes)))
     return parameter("etcd_accept_demotion", tuple(quoted))

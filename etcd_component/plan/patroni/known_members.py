@@ -72,8 +72,8 @@ def compute_wait(
         names=join_words(others),
         longest=longest,
     )
-    # A full database needs the restarts that apply a higher quota, so they must not wait. A removal
-    # may wait, because it comes after the restarts and frees no space.
+    # A full database needs the restarts that apply a higher quota, so skip the wait for Patroni
+    # then. A removal still waits, because it comes after the restarts and frees no space.
     needs_space = departure.change is not DepartureKind.REMOVAL and any(
         s.is_full for s in seen.values()
     )

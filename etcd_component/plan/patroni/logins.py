@@ -171,7 +171,7 @@ class Logins:
                 )
                 yield replace(risk, unverified=self._why_unverified(scope, lost))
             taken_over = [each.name for each in self._newly_declared if each.name in staying]
-            # An adoption tries the declared passwords itself.
+            # An adoption tries the declared passwords itself, so it needs no warning about them.
             if taken_over and not plan.adopting:
                 yield Possible(
                     Coded(
@@ -201,7 +201,8 @@ class Logins:
     def _login_in_use_risk(self, scope: Scope, lost: Mapping[str, _Loss]) -> Certain | None:
         """Return the risk if a server in `hosts` was seen to use a login that no rotation holds."""
         plan, in_use = self._plan, self._servers.logins_in_use(scope.prefix)
-        # `early_edits` judges which certificates the servers have.
+        # Leave out revoked certificates, because `early_edits` checks which certificates the
+        # servers have.
         ending = {name: loss for name, loss in lost.items() if loss is not _Loss.CERTIFICATE}
         if plan.access.root.changes:
             ending[ROOT] = _Loss.PASSWORD
@@ -244,10 +245,11 @@ class Logins:
         return Possible(condition, _advise_login_check(users), afterwards="")
 
     def _writers(self, scope: Scope) -> list[str]:
-        """Return the users that a scope may be running with.
+        """Return the etcd users that the Patronis of a scope may be logged in as.
 
-        A Citus coordinator, which is group 0, reads all groups in each cycle. A worker gets by with
-        its own keys, although it then cannot report a failover to the coordinator.
+        A Citus coordinator (group 0) reads all groups in each cycle, so prefer the users that may
+        read them all. A Citus worker can run with only its own keys, although it then cannot report
+        a failover to the coordinator.
         """
         able = [name for name, rights in self._before.items() if _can_run(rights, scope)]
         wide = [name for name in able if self._reads_all_groups(self._before[name], scope)]
@@ -290,7 +292,7 @@ class Logins:
         if user in self._new_passwords and not is_held:
             return _Loss.PASSWORD
         if user in self._settings.deliveries:
-            return None  # `early_edits` judges its certificates.
+            return None  # `early_edits` checks the certificates of a client with `hosts`.
         return (
             _Loss.CERTIFICATE
             if self._plan.previous.pki.issued_to(user).current in self._revoked
@@ -307,7 +309,7 @@ class Logins:
 
     @cached_property
     def _newly_declared(self) -> list[User]:
-        """The users that no update has managed yet. etcd may have them all the same."""
+        """The declared users that no update has managed yet, although etcd may have them."""
         previous = self._plan.previous
         known = {*previous.declared.get("users", ()), *previous.access.applied_passwords}
         known |= {name for name, _ in previous.access.generated}
@@ -380,7 +382,7 @@ class Logins:
         return tuple(map(member_title, scope.servers)) or tuple(hosts)
 
     def _recommend_hosts(self, scope: Scope, lost: Mapping[str, _Loss]) -> str:
-        """Recommend `hosts` if the same edit would then pass."""
+        """Return advice to give a client `hosts` if the edit would then pass; else ""."""
         former = self._plan.previous.declared.get("clients", {})
         clients = (c for c in self._settings.clients if c.kind == PATRONI and not c.delivery)
         able = [each.name for each in clients if self._can_run_afterwards(each.name, scope)]
@@ -545,7 +547,8 @@ def _rights(users: Mapping[str, Collection[str]], roles: _Rights) -> _Rights:
     return {
         name: [permission for role in own for permission in roles.get(role, ())]
         for name, own in sorted(users.items())
-        # Patroni uses etcd's gateway, which takes no login by certificate.
+        # Skip the users that log in by certificate. Patroni uses etcd's HTTP gateway, which accepts
+        # no such login.
         if name not in {ROOT, backup.USER, defrag.USER}
         and not name.endswith(CERT_SUFFIX)
         # Skip interim users, with which a client logs in while its password changes. Each has the

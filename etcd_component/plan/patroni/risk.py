@@ -37,7 +37,7 @@ class Certain:
     safe_way: str = ""
     """The steps that make the same change without an outage; empty if only a pause helps."""
     has_begun: bool = False
-    """The cause is older than this update, which therefore is not refused."""
+    """An earlier update has begun the harmful change, so this update only warns of it."""
     safe_way_pauses: bool = False
     """`safe_way` includes a pause, so the advice does not offer a pause as an alternative."""
     locked_out: tuple[str, ...] = ()
@@ -59,16 +59,17 @@ class Possible:
     renews_files: bool = False
     """The advised steps replace certificates, so a vip-manager needs new files too."""
     is_local: bool = False
-    """`check` needs no shell on a database server."""
+    """The steps in `check` run on the user's machine, without a shell on a database server."""
     afterwards: str | None = None
-    """The steps that remain once the update has seen Patroni renew its key; empty if none do.
+    """The steps that the user must still take after the update has seen Patroni renew its key.
 
-    None if the risk remains even then, because it may show only at a later restart or fault.
+    Empty if there are none. None if a renewed key does not rule the risk out, because the risk may
+    show only at a later restart or fault.
     """
     unverified: tuple[str, ...] = ()
-    """Why servers in `hosts` could not rule the risk out.
+    """Why servers in `hosts` were not verified to be safe from the risk.
 
-    If there is any such reason, the edit is refused even in a pause.
+    If there is any such reason, the edit is refused even while Patroni is paused.
     """
 
 

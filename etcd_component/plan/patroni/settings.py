@@ -21,16 +21,18 @@ _UPDATE = (
     f" {database_servers.advise_activation('restart')}"
 )
 _SPARE_VOTER: Final = 3
-"""With fewer voters, etcd has no quorum while one of them restarts."""
+"""The smallest number of voters that keeps a quorum while one of them restarts."""
 _LIMITS: Final[Mapping[str, tuple[range, str]]] = {
-    # Patroni moves the leader's key to a new lease with a nested transaction.
+    # Patroni moves the leader's key to a new lease with a nested transaction, which a limit below 2
+    # rejects.
     "max-txn-ops": (range(2), "refuses its transactions"),
     "max-request-bytes": (range(64 * 1024), "refuses its writes"),
-    # All clients of the gateway share one connection, and each Patroni keeps a watch open.
+    # All clients of etcd's HTTP gateway share one connection, and each Patroni keeps a watch open,
+    # so a low limit can run out of streams.
     "max-concurrent-streams": (range(1, 1000), "leaves it no stream"),
     "bcrypt-cost": (range(15, 32), "makes its logins time out"),
 }
-"""For each option, the values that affect Patroni, and their effect."""
+"""The values of each etcd option that harm Patroni, and their effect as a clause."""
 
 
 def may_matter(plan: ClusterPlan) -> bool:
@@ -107,7 +109,7 @@ def _release_risks(plan: ClusterPlan, scope: Scope) -> Iterator[Risk]:
                 version=settings.version,
             ),
             _UPDATE,
-            # Without the pause, a restart of Patroni stops PostgreSQL.
+            # Advise a pause first, because a restart of Patroni otherwise stops PostgreSQL.
             f"first run `patronictl pause --wait`, {_UPDATE}. {RESUME}",
             has_begun=not is_new or _has_begun(plan),
             safe_way_pauses=True,

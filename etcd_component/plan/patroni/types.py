@@ -24,13 +24,19 @@ class Departure:
     change: DepartureKind
     going: tuple[str, ...]
     others: Mapping[str, Node | None] = field(repr=False)
-    """The voters that serve meanwhile. A node is None if its login cannot be decrypted."""
+    """The nodes of the voters that serve while those in `going` do not, by name.
+
+    A node is None if its SSH login cannot be decrypted.
+    """
     founders: frozenset[str]
     """The members that have been there from the start, whose first endpoints Patroni knows."""
     arriving: frozenset[str]
-    """The members that get their endpoints earlier in the same update."""
+    """The members that begin to serve at a new endpoint earlier in the same update."""
     delays_recovery: bool
-    """A wait would hold back a step that ends an outage or brings back a spare voter."""
+    """Waiting for Patroni would hold back a step that ends an outage or restores a spare voter.
+
+    The update then does not wait.
+    """
 
 
 @dataclass(frozen=True, slots=True)

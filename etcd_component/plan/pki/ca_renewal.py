@@ -11,7 +11,8 @@ def find_expired(pki: PkiRecord, settings: Settings, now: float) -> ExpiredCa | 
     """Return what happens to the CAs in use if all are expired or not yet valid; else None."""
     if not (pki.signers and all(certificates.is_out_of_date(pem, now) for pem in pki.signers)):
         return None
-    # Only an external CA can stay expired, because Pulumi's TLS provider renews a generated CA.
+    # Pulumi's TLS provider renews a generated CA, so check only whether an external CA is still
+    # expired.
     stays = settings.signer == EXTERNAL and certificates.has_expired(settings.ca_cert or "", now)
     is_postdated = any(certificates.is_postdated(pem, now) for pem in pki.signers)
     return ExpiredCa(is_postdated, is_replaced=not stays)
@@ -39,7 +40,8 @@ def is_renewal(former: str, new: str) -> bool:
     before, after = certificates.first(former), certificates.first(new)
     if not (before and after and before.is_same_ca(after)):
         return False
-    # OpenSSL, unlike etcd, rejects an issuer with another key ID than the one in a certificate.
+    # OpenSSL, unlike etcd, rejects an issuer whose key ID differs from the one that a certificate
+    # names. So the key IDs must match, if both certificates have one.
     return len({before.key_id, after.key_id} - {b""}) <= 1
 
 

@@ -53,7 +53,7 @@ def build_plan(pki: PkiRecord, cluster: Cluster) -> RotationPlan:
 def skips_steps(plan: ClusterPlan) -> bool:
     """Return whether the edit skips a step, and so would cut off members or clients.
 
-    It never does in a new cluster, where no certificates are in use yet.
+    Return False for a new cluster, where no certificates are in use yet.
     """
     return plan.previous.pki.is_certified and bool(
         _why_signer_is_early(plan) or _why_removal_is_early(plan)
@@ -91,14 +91,16 @@ def refuse_dropping_first_ca(plan: ClusterPlan) -> Iterator[PlanProblem]:
 def _may_sign(plan: ClusterPlan) -> bool:
     """Return whether the declared signing CA is trusted by all members, so that it may sign.
 
-    A finished update must have installed it beside another CA, and it must still be on all members.
+    A finished update must have installed that CA beside another CA, and all members must still have
+    it.
     """
     signer = plan.cluster.settings.signer
     label = plan.cluster.settings.label_of(signer)
     return (
         any(label in labels for labels in plan.previous.pki.trusted)
         and cas_in_use.is_on_all_members(plan, signer)
-        # Members trust a postdated signer only once they have restarted with its renewal.
+        # A CA that is not valid yet may not sign, because members trust it only after they have
+        # restarted with its renewed certificate.
         and not ca_renewal.signer_is_postdated(plan)
     )
 

@@ -16,7 +16,7 @@ from etcd_component.render import yaml_text
 def refuse_only_rsa(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse a list of only RSA suites if it may cut off a client.
 
-    In the other cases, the validation of the inventory warns.
+    If this check does not refuse such a list, the validation of the inventory still warns of it.
     """
     settings = plan.cluster.settings
     may_have_clients = settings.adopt or plan.previous.members
@@ -43,7 +43,8 @@ def _refuses_clients(cluster: Cluster) -> bool:
 
 
 def _was_only_rsa(plan: ClusterPlan) -> bool:
-    # Adopted members may still have their RSA certificates.
+    # Adopted members may still have their RSA certificates, with which the list has worked so far.
+    # So always treat the fault as new for them.
     if plan.cluster.settings.adopt or plan.previous.adoption.found:
         return False
     config = plan.previous.etcd_config(plan.cluster.voters)

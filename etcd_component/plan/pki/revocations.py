@@ -126,7 +126,8 @@ def _incomplete_cas(previous: ClusterRecord, cluster: Cluster) -> list[int]:
     known = {*recorded.ended, *previous.pki.clients}
     existing = sorted(previous.pki.generated_cas)
     # `pulumi destroy --target` deletes the resources of a client without running the program, so
-    # its serial numbers are lost. Any existing CA may have signed those certificates.
+    # the client's serial numbers are lost. Any existing CA may have signed those certificates, so
+    # return all CAs.
     if {*previous.declared.get("clients", ())} - known:
         return existing
     # Drop the number of a CA that the update creates. It may reuse the number of a deleted CA, but

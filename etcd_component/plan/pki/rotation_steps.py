@@ -45,7 +45,8 @@ def _updates(plan: ClusterPlan, signer: Authority, *, may_sign: bool) -> Iterato
     files = [by_hand(Action.OTHER, f"give {whom} their files")] if whom else []
     is_default = not (settings.ca_trusted or settings.ca_signing or settings.ca_cert)
     if is_default and signer not in {1, EXTERNAL} and 1 not in previous.pki.generated_cas:
-        # The CA settings were deleted after a rotation. Creating another CA 1 would gain nothing.
+        # The CA settings were deleted after a rotation, so the default asks for CA 1 again. A new
+        # CA 1 would gain nothing, so advise restoring the settings.
         yield _advise_update(needed, signer) + Coded(
             "rotation-already-done", ". CA 1 no longer exists, so keep these settings"
         )
@@ -62,7 +63,8 @@ def _updates(plan: ClusterPlan, signer: Authority, *, may_sign: bool) -> Iterato
         )
         return
     if plan.access.cert_logins.turns_on or plan.access.cert_logins.turns_off:
-        # `etcd_cert_logins` can change only in an update that adds no CA.
+        # `etcd_cert_logins` can change only in an update that adds no CA, so advise such an update
+        # first.
         yield _advise_update(needed, signer)
     missing = (each for each in needed if each not in settings.authorities)
     listed = _choose_trusted_list(previous, (*missing, *settings.authorities))

@@ -31,7 +31,8 @@ def are_narrowed(previous: ClusterRecord, cluster: Cluster) -> bool:
 def _is_narrower(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
     if _versions(old) - _versions(new):
         return True
-    # Only TLS 1.2 has a choice of suites. Without a list, etcd accepts Go's defaults.
+    # Only TLS 1.2 has a choice of suites, so compare them only if it was allowed. Without a list,
+    # etcd accepts Go's defaults, so a first list counts as narrower.
     if _OLDEST not in _versions(old) or not new.get(_SUITES):
         return False
     return not old.get(_SUITES) or not {*old[_SUITES]} <= {*new[_SUITES]}

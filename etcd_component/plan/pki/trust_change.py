@@ -19,8 +19,8 @@ def build_plan(plan: ClusterPlan) -> TrustChange:
     """Return the voters whose TLS becomes stricter, and at which step.
 
     The update checks Patroni at these voters, and stops if Patroni fails. A recovery must not be
-    stopped, so it lists no voter. For the same reason, an update that reverts a half-done one lists
-    none for its restarts.
+    stopped, so return no voter for it. Nor must the revert of a half-done update be stopped at a
+    restart, so `at_restart` is empty then.
     """
     is_recovery = (
         plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
@@ -48,7 +48,8 @@ def depends_only_on_files(plan: ClusterPlan) -> bool:
 
 
 def _may_narrow_options(plan: ClusterPlan, voters: Sequence[MemberPlan]) -> bool:
-    # A half-done update has installed its configuration, so the former options are unknown.
+    # A half-done update has replaced the recorded configuration, so the former TLS options are
+    # unknown. If any are declared, assume that they are narrower.
     is_unknown = tls_options.are_set(plan.cluster) and any(each.repeats_rollout for each in voters)
     return plan.settings.narrows_tls or is_unknown
 

@@ -14,9 +14,10 @@ class Validity:
 
     hours: int
     hours_to_reissue: int
-    """A validity that differs from the state by an hour, and so forces a reissue.
+    """The validity in hours to request if the certificate must be issued again.
 
-    It equals `hours` if the number of days changes anyway.
+    It differs from the recorded validity by one hour, which makes the provider reissue. It equals
+    `hours` if the number of days changes anyway.
     """
 
 
@@ -27,7 +28,7 @@ class GeneratedCa:
     number: int
     validity: Validity
     is_renewed: bool
-    """Its certificate has expired or is not valid yet, so it gets a new one with the same key."""
+    """The CA has expired or is not valid yet, so it gets a new certificate for the same key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,10 +54,13 @@ class TrustPlan:
     renewed: tuple[Authority, ...]
     added: tuple[Authority, ...]
     removed: tuple[Authority, ...]
-    """The removed CAs. If one external CA replaces another, it is both here and in `added`."""
+    """The CAs that are trusted before the update, but not after it.
+
+    If one external CA replaces another, `EXTERNAL` is both here and in `added`.
+    """
     changes_bundle: bool
     changes_signer: bool
-    """Another CA signs from now on. A renewed CA counts as the same."""
+    """Another CA signs after the update. A renewed CA counts as the same CA."""
 
     @property
     def ordinary(self) -> tuple[Authority, ...]:
@@ -69,9 +73,9 @@ class ExpiredCa:
     """A CA in use that has expired, so that members accept no new connection."""
 
     is_postdated: bool
-    """Whether the CA is not valid yet instead, which has the same effect and the same fix."""
+    """Whether the CA is not valid yet, rather than expired. Effect and fix are the same."""
     is_replaced: bool
-    """The update renews or replaces it."""
+    """The update renews or replaces the CA."""
 
     @property
     def fault(self) -> str:
@@ -89,9 +93,9 @@ class RotationPlan:
     """
 
     takes_step: bool
-    """A running cluster trusts other CAs afterwards, or has another signer."""
+    """The update makes a running cluster trust other CAs, or changes its signing CA."""
     is_certified: bool
-    """All members run with certificates afterwards."""
+    """All members run with certificates after the update."""
     signer: str
     """The CA that has issued every certificate in use afterwards. Empty if no single CA has."""
     trusted: tuple[str, ...]
@@ -108,12 +112,16 @@ class TrustChange:
 
     voters: tuple[str, ...] = ()
     at_install: tuple[str, ...] = ()
-    """The voters that get stricter with their certificate or revocation list.
+    """The voters whose new certificate or revocation list may cut off a client.
 
-    etcd reads those files for each new connection.
+    The change takes effect without a restart, because etcd reads those files for each new
+    connection.
     """
     at_restart: tuple[str, ...] = ()
-    """The voters that get stricter with their CAs or TLS options, which etcd reads at its start."""
+    """The voters whose new CAs or TLS options may cut off a client.
+
+    The change takes effect at the restart, because etcd reads those settings only when it starts.
+    """
 
     @property
     def tries_new_files(self) -> bool:
@@ -147,7 +155,10 @@ class CertificatePlan:
     """The resource name of the private key. A new name creates a new key."""
     subject: str
     has_common_name: bool
-    """If false, the subject is the organizational unit, which etcd never takes for a login."""
+    """Whether `subject` becomes the certificate's common name.
+
+    Otherwise it becomes the organizational unit, which etcd never takes for a login.
+    """
     validity: Validity
     exists: bool
     reissue: Reissue | None
@@ -155,7 +166,10 @@ class CertificatePlan:
     added_names: tuple[str, ...]
     removed_names: tuple[str, ...]
     other_generations: tuple[int, ...]
-    """The other generations of a client, whose serial numbers the state keeps for a revocation."""
+    """A client's certificate generations other than the declared one.
+
+    The state keeps their serial numbers, so that they can be revoked later.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,7 +214,7 @@ class RevocationPlan:
     ending: tuple[str, ...]
     """The clients whose ended certificates some member does not refuse yet."""
     added: tuple[str, ...]
-    """The declared entries that some member does not have yet."""
+    """The revocation entries of the inventory that some member does not have yet."""
     lifted: tuple[str, ...]
     """The entries whose certificates the members accept again."""
     locked_out: tuple[str, ...]
@@ -208,7 +222,10 @@ class RevocationPlan:
     incomplete_cas: tuple[int, ...]
     """The generated CAs that may have signed client certificates that the state has forgotten."""
     may_miss_certificates: bool
-    """The members trust one of `incomplete_cas`, or an external CA."""
+    """The members may accept client certificates that the state does not know.
+
+    That is so if they trust one of `incomplete_cas`, or an external CA.
+    """
 
 
 @dataclass(frozen=True, slots=True)

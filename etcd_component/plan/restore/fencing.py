@@ -36,8 +36,8 @@ def _find_left_behind(previous: ClusterRecord, cluster: Cluster, last: int) -> l
     ]
     if previous.restored and not (found or previous.tracks_left_behind):
         found.append(UNRECORDED)
-    # The earlier record wins. The recorded URLs of a lost instance follow later edits, but its
-    # machine keeps the former ones.
+    # Prefer an earlier record of the same machine. The URLs in a lost instance's record follow
+    # later edits, but its machine still has the former URLs.
     known = {each.address: each for each in (*found, *previous.left_behind)}
     return sorted(each for each in known.values() if not _is_taken_back(previous, cluster, each))
 

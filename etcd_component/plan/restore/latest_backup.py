@@ -11,7 +11,7 @@ from etcd_component.shared.values.times import format_utc, how_old, is_ahead
 _YOUNG = 86400
 """The age in seconds below which a cluster may be a replacement that awaits its restore."""
 _RESTORED = 1_000_000_000
-"""A revision that every restored cluster exceeds."""
+"""A revision that every restored cluster exceeds, so a lower one shows no restore yet."""
 _LISTED = 3
 
 
@@ -42,7 +42,8 @@ def choose(
     """
     by_stack: dict[str, list[Candidate]] = {}
     unique = {candidate.name: candidate for candidate in reversed(candidates)}
-    # A date in the future says nothing about when a backup was taken, so those come last.
+    # Sort the newest first. A date in the future does not show when a backup was taken, so put such
+    # backups last.
     for name in sorted(
         unique, key=lambda name: (not is_ahead(name.taken, now), name), reverse=True
     ):

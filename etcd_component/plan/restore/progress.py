@@ -41,14 +41,15 @@ def last_number(
 ) -> int:
     """Return the number of the last restore that was wanted, begun or done, or 0 without one.
 
-    The number is an option of the commands that the steps run on the nodes. A new restore therefore
-    makes Pulumi run them again, but deleting `etcd_restore` afterwards does not. An abandoned
-    restore counts as done once all members run with their former data.
+    The number is an option of the commands that Pulumi runs on the nodes. A new restore therefore
+    makes Pulumi run those commands again, but deleting `etcd_restore` afterwards does not. An
+    abandoned restore counts as done once all members run with their former data.
     """
     wanted = cluster.settings.restore
     begun = (previous.instance(each.name).restore.begun for each in cluster.instances)
-    # A destroy deletes the steps of a restore long before each node's step `claim`. That step
-    # records the restore's number too, so read the number from there.
+    # A destroy deletes the resources of a restore long before the step `claim`, which marks each
+    # node as this stack's. That step records the restore's number too, so after an unfinished
+    # destroy read the number from there.
     claimed = previous.restoring if destroy else 0
     return max(wanted.number if wanted else 0, *begun, claimed, previous.restored)
 
@@ -65,6 +66,7 @@ def deletes_former_data(previous: ClusterRecord, cluster: Cluster) -> bool:
 def _begun_source(progress: RestoreProgress, wanted: Restore, request: str) -> str:
     """Return the backup or kept data that the seed has prepared, unless `from` was corrected."""
     source, former = progress.source, progress.request
-    # Release 0.2 recorded no request.
+    # Release 0.2 recorded no digest of `from`. Without one, assume that `from` is unchanged if it
+    # is `latest` or names the prepared backup.
     is_same = former == request if former else wanted.backup in {LATEST, source}
     return source if is_same and (BackupName.parse(source) or is_kept_name(source)) else ""

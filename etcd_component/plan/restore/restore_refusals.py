@@ -94,7 +94,10 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[PlanProb
 
 
 def _refuse_used_number(plan: ClusterPlan) -> Iterator[PlanProblem]:
-    """Refuse a restore whose number was already used."""
+    """Refuse an `etcd_restore` that would restore nothing, because its number was used.
+
+    The number of the last restore may stay with the same source, or with `rm_former_data`.
+    """
     wanted, last, source = (
         plan.cluster.settings.restore,
         plan.previous.restored,

@@ -29,9 +29,9 @@ def build_plan(
 
 
 def further_voters(cluster: Cluster) -> tuple[Instance, ...]:
-    """Return the voters after the first, if a backup target may be on a node's own disk.
+    """Return the voters after the first, if backups may be stored on a node's own disk.
 
-    All of them try a backup, because it is not known beforehand which of them can take one.
+    All of these voters try a backup, because it is not known beforehand which of them can take one.
     """
     backup = cluster.settings.backup
     return cluster.voters[1:] if backup and backup.has_directory else ()

@@ -44,7 +44,7 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
 def _has_other_checksum(binary: Binary | None, settings: Settings) -> bool:
     if binary is None or (binary.method, binary.version) != (settings.install, settings.version):
         return False
-    # An adopted member may have been installed without any checksum.
+    # An adopted member may have been installed without any checksum, which counts as no change.
     return bool(binary.checksums) and binary.checksums != settings.archive_sha256
 
 

@@ -23,8 +23,9 @@ _NAMED = 5
 def refuse_patroni_lockout(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse an update after which Patroni could no longer read etcd's member list.
 
-    A cluster that has the fault already only gets a warning, so that it can still be repaired, and
-    a half-done change of its version can be finished or reverted.
+    Do not refuse if the cluster has that fault already, so that the cluster can still be repaired,
+    and a half-done change of its version can be finished or reverted. `warn_of_known_bugs` warns
+    then.
     """
     previous = plan.previous
     settings = plan.cluster.settings
@@ -108,7 +109,10 @@ def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[PlanProblem]:
 
 
 def warn_of_default_release(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Recommend a release for new clusters without `etcd_version`, unless a bug is reported."""
+    """Recommend a release in the preview of new clusters that have no `etcd_version`.
+
+    Skip a cluster for which `warn_of_known_bugs` already advises an upgrade.
+    """
     clusters = [
         plan.cluster
         for plan in stack.clusters
@@ -145,7 +149,12 @@ def _describe_read_bug(cluster: Cluster) -> Iterator[str]:
 
 
 def _reads_up_to_a_limit(cluster: Cluster, user: User) -> bool:
-    """Return whether the user may read some key, but not all keys from that one onwards."""
+    """Return whether etcd's read bug could give the user more keys than its roles allow.
+
+    With that bug, a user who may read a key can also read all keys that sort after it. That changes
+    nothing for root, for a user who may read nothing, or for one who may read from its first key to
+    the end anyway.
+    """
     roles = (role for role in cluster.all_roles if role.name in user.roles)
     spans = [each.span for role in roles for each in role.permissions if each.access != "write"]
     return ROOT not in user.roles and bool(spans) and (min(spans)[0], NO_END) not in spans

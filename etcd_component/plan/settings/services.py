@@ -30,5 +30,5 @@ def _switch(
         return Switch.between(before is not None, is_due)
     given = module.step_input(cluster, instance)
     if given.stdin is None or given.needs:
-        return None  # A plan cannot compare an input that depends on secrets.
+        return None  # The plan lacks the secrets in this input, so report no change.
     return None if before == split_sections(given.stdin()) else Switch.RECONFIGURE

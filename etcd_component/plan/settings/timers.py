@@ -24,7 +24,8 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> TimersPlan:
 
 def _change(before: Mapping[str, Any], after: Mapping[str, Any]) -> TimerChange:
     changed = tuple(name for name in after if after[name] != before.get(name))
-    # A setting that only an earlier release has recorded is no change.
+    # An earlier release may have recorded settings that no longer exist. Report no change if only
+    # those differ.
     return TimerChange(None if after and not changed else Switch.between(before, after), changed)
 
 

@@ -40,13 +40,14 @@ class SettingsPlan:
     changes_rm_pkg: bool
     changes_final_snapshot: bool
     changes_checksum: bool
-    """The archive's checksum changes.
+    """The checksum of etcd's archive changes.
 
-    An installed binary is not downloaded again, so only new members and repairs notice that.
+    An installed binary is not downloaded again, so only new members and repairs use the new
+    checksum.
     """
     changes_token_kind: bool
     narrows_tls: bool
-    """A handshake that the members accept now may fail afterwards."""
+    """The TLS versions or cipher suites are narrowed, so a client's handshake may fail."""
     pigsty_paths: Switch | None
     proxy: ProxyPlan
     services: Mapping[str, Mapping[str, Switch]]
@@ -99,14 +100,14 @@ class BackupFirstPlan:
     """The backup that voters take before an edit that is hard to undo."""
 
     is_due: bool
-    """The update has such an edit, and a voter has yet to take its backup."""
+    """The update changes etcd's version or the CAs, and a voter has yet to take its backup."""
     further_voters: frozenset[str]
-    """The voters that also keep a backup on their own disks.
+    """The voters after the first that also keep a backup on their own disks.
 
-    They do so after the first voter has stored the backup in all targets.
+    They take it after the first voter has stored its backup in all backup destinations.
     """
     deferred: frozenset[str]
-    """The instances whose backup step, if it is new, is created without taking a backup.
+    """The instances whose backup resource, if it is new, is created without taking a backup.
 
-    The step first runs at a later change.
+    Such a resource takes its first backup when a later update changes it.
     """

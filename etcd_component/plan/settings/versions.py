@@ -14,7 +14,7 @@ from etcd_component.text.words import join_words
 def refuse_unsupported_change(plan: ClusterPlan) -> Iterator[PlanProblem]:
     """Refuse a change that the agent's rule would refuse, given the versions in the state."""
     if plan.restore:
-        return  # All members of a restored cluster start with the declared version.
+        return  # A restore starts all members with the declared version, so any change is possible.
     desired = plan.cluster.settings.version
     running = {
         instance: version
@@ -28,7 +28,7 @@ def refuse_unsupported_change(plan: ClusterPlan) -> Iterator[PlanProblem]:
     )
     survey = decide.Survey(tuple(members))
     changes = (decide.VersionChange(each.name, running[each], desired, survey) for each in changing)
-    # One reason is enough: the update stops at the first member that refuses.
+    # Report only the first reason, because the update would stop at the first member that refuses.
     if objection := next(filter(None, map(_objection, changes)), None):
         versions = join_words(sorted({running[each] for each in changing}))
         yield PlanProblem(
