@@ -37,7 +37,8 @@ def warnings(report: Report, plan: ClusterPlan) -> Iterator[Message]:
             for each in findings
             if each.type is not NOT_HEALTHY
         ]
-    # A restore ends both a split brain and a lost quorum, and has its own warnings.
+    # A split brain or a lost quorum makes the warnings urgent, except in a restore, which ends both
+    # and has its own warnings.
     is_failing = (report.sides or (reached and not report.has_quorum)) and not plan.restore
     rank = Rank.URGENT if is_failing else Rank.WARNING
     if findings:
@@ -68,7 +69,8 @@ def _drift_warning(report: Report, plan: ClusterPlan, findings: Sequence[StatusF
         lines += [finding.line, *(f"    {line}" for line in finding.diff)]
     if len(distinct) > _MAX_FINDINGS:
         lines.append(f"... and {len(distinct) - _MAX_FINDINGS} more")
-    # These members need no warning of their own, because a finding says what is wrong with them.
+    # List the members that are down and whose outage a shown finding explains, so that they get no
+    # separate warning.
     explained = {each.member for each in distinct[:_MAX_FINDINGS] if _explains_outage(each)}
     down = [row.name for row in report.rows if row.name in explained and not row.observed.reached]
     return Message(

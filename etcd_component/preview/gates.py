@@ -67,7 +67,8 @@ def refusals(report: Report, plan: ClusterPlan) -> Iterator[str]:
 def _started_early(rows: Sequence[Row], plan: ClusterPlan) -> set[str]:
     """Return the stopped members that the update starts before it needs the cluster."""
     stopped = {row.name for row in rows if _is_stopped(row)}
-    # A member's own restart starts it too, but comes after all joins and earlier restarts.
+    # The rolling restart also starts a stopped member, but only after all joins and earlier
+    # restarts. So count that start only if no join and no restart of a running member comes first.
     first = () if plan.joining else takewhile(stopped.__contains__, names_of(plan.restarting))
     early = names_of(each for each in plan.present if each.starts_early)
     return stopped & {*early, *first}
@@ -89,7 +90,7 @@ def _with_healthy(rows: list[Row], names: Collection[str]) -> list[Row]:
             error="",
             healthy=True,
             has_leader=True,
-            # A member that comes back may have other data, so its former ID does not count.
+            # A member that comes back may have other data, so forget the cluster ID that it had.
             cluster_id=0,
             applied=applied,
             version=row.observed.version or (row.facts.version if row.facts else ""),
@@ -182,12 +183,12 @@ def _check_version(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> st
 
 
 def _check_restarts(report: Report, rows: Sequence[Row], plan: ClusterPlan) -> Iterator[str]:
-    # A member that is down restarts without the gate.
+    # A member that is down restarts without the gate, so check only the running ones.
     gated = [row for row in rows if row.name in names_of(plan.restarting) and _is_active(row)]
     if gated and gate.alarm_fault(report.raised):
         yield f"no member restarts while an alarm is raised ({join_words(report.alarms)})"
     alarms = tuple(alarm for alarm in report.raised if alarm.kind == NOSPACE)
-    # The gate disarms NOSPACE if all members have room.
+    # The gate disarms a NOSPACE alarm if all members have room, so ignore the alarm then.
     if not defrag.describe_full_members(_members(rows)):
         alarms = ()
     blocked: dict[str, list[str]] = {}
@@ -245,7 +246,7 @@ def _view(own: Row, rows: Sequence[Row], alarms: tuple[Alarm, ...], new_quota: i
     """Return the cluster from the point of view of one member."""
     others = _members([row for row in rows if row is not own])
     # A node reads the cluster's state from its own member, or from another voter if its own is a
-    # learner or does not answer.
+    # learner or does not answer. Choose the same member here.
     answering = (each for each in (own.observed, *others) if each.is_voter and not each.error)
     return gate.View(
         own.name,
@@ -272,7 +273,7 @@ def _check_joins(report: Report, rows: Sequence[Row], joins: Sequence[str]) -> I
 
 
 def _check_removals(rows: Sequence[Row], plan: ClusterPlan) -> Iterator[str]:
-    # Members leave last, so the new voters have joined by then.
+    # Members leave last, so count the new voters as joined and healthy.
     voters = {
         name: ObservedMember(name, error="", healthy=True) for name in names_of(plan.cluster.voters)
     }

@@ -34,7 +34,7 @@ def describe_leaving(
     """
     clusters = [plan.cluster for plan in plans]
     for name, instances in group_by_cluster(find_undeclared(previous, clusters)).items():
-        # An instance whose node was never contacted has nothing to remove.
+        # Skip an instance whose node was never contacted, because there is nothing to remove.
         installed = [each for each in instances if each.is_installed]
         yield from describe_replaced(installed, occupants)
         contacted = [each for each in installed if not successor(each, occupants)]

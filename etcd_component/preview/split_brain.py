@@ -35,8 +35,8 @@ def refusal(found: Sequence[Side], plan: ClusterPlan, *, raises_quota: bool) -> 
         if side.running or not {*side.names} <= _members_losing_data(plan)
     ]
     lost = [name for name in names_of(plan.lost) if sides.side_of(name, found)]
-    # Restarts for a higher quota pass the nodes' health check despite the split. That exception
-    # needs all sides to run, because no update starts a stopped side.
+    # Restarts for a higher quota pass the nodes' health check despite the split, so do not count
+    # them as a change. That holds only if all sides run, because no update starts a stopped side.
     restarts = plan.restarting and not (raises_quota and all(side.running for side in remaining))
     changes = restarts or plan.joining or plan.rejoining or plan.leaving or lost
     if not changes or len(remaining) <= 1:

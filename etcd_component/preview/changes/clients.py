@@ -67,17 +67,18 @@ def notices(
         is_fallback = may_demote and not is_judged
         before = need.before if is_preview or is_fallback else ()
         if need is table.RESTORE and plan.restore and plan.restore.wanted.survivor:
-            # A cluster that is restored from a survivor has no quorum, so Patroni cannot be paused.
+            # A cluster that is restored from a surviving member has no quorum, so Patroni cannot be
+            # paused. Leave out the steps before the update.
             before = ()
         before = tuple(_feasible_steps(_relevant_steps(before, each, kinds), plan, seen))
-        # A step of the table names no client, so treat it as a repeat only if it is for the same
-        # clients.
+        # The text of a step names no client, so omit a step as a repeat only if it was given for
+        # the same clients.
         steps = [(step, each.clients) for step in _relevant_steps(need.afterwards, each, kinds)]
         steps += ((step, ()) for step in _restart_steps(plan, each))
         after = [step for step, clients in steps if (step, clients) not in said]
         said.update(steps)
-        # Shorten the notice at the start of an update just as in the preview, so that it is
-        # recognised as a repeat.
+        # Omit the later steps at the start of an update just as in the preview, so that the notice
+        # has the same text and is recognised as a repeat.
         if update_follows and _can_wait(plan, each) and not (is_fallback and before):
             after = []
         if before or after:
@@ -91,11 +92,11 @@ def notices(
 def _can_wait(plan: ClusterPlan, asked: ClientNeed) -> bool:
     """Return whether a preview may omit the steps that come after the update.
 
-    It may if they involve no risk that the user must weigh beforehand.
+    A preview may omit them if they involve no risk that the user must weigh beforehand.
     """
     if asked.need is table.RESTORE:
-        # The restore's summary names the danger. The advice to resume Patroni comes at the end of
-        # the update, where it cannot scroll away.
+        # The restore's summary already names the danger. So leave the advice to resume Patroni for
+        # the end of the update, where it cannot scroll away.
         return True
     is_harmless = not asked.need.interrupts and asked.need is not table.UNKNOWN_CERTIFICATES
     return is_harmless and not any(_restart_steps(plan, asked))
@@ -174,7 +175,8 @@ def _feasible_steps(
     If etcd cannot store a pause, add a warning in its place.
     """
     others = [each for each in steps if not each.pauses]
-    # A half-done restore may have stopped the members.
+    # A half-done restore may have stopped the members. Patroni cannot be paused then, so omit that
+    # step unless a scope is seen to be live.
     is_restoring = plan.restore and plan.restore.begun_at and not (seen and seen.live)
     if len(others) == len(steps) or is_restoring or (seen and seen.is_paused):
         return others
@@ -207,7 +209,7 @@ def _relevant_steps(
 def _restart_steps(plan: ClusterPlan, need: ClientNeed) -> Iterator[table.ClientStep]:
     """Yield a step for each restart that the delivery does not do itself.
 
-    Patroni needs none, and a Kubernetes API server rereads a new certificate by itself.
+    Patroni needs no restart, and a Kubernetes API server rereads a new certificate by itself.
     """
     rereading = {table.PATRONI, *([table.KUBERNETES] if need.need is table.CERTIFICATES else [])}
     for client in need.delivered if need.need.changes_files else ():

@@ -97,8 +97,8 @@ def _describe_lifetime(plan: ClusterPlan, client: Client) -> str:
         return f"stay valid until all servers {verb} the new ones"
     if is_accepted(client.permission.key.removesuffix("leader"), accepted):
         return "end even if a server still needs them, because a demotion is accepted"
-    # The client's prefix may cover several scopes, as for a namespace or Citus groups, and the
-    # demotion may be accepted for only some of them.
+    # The client's prefix may cover several scopes, as for a namespace or Citus groups. The demotion
+    # may be accepted for only some of them, so name those as exceptions.
     if accepted and client.kind == table.PATRONI:
         return f"end once all servers outside scope {join_words(accepted)} use the new ones"
     return "stay valid until all servers use the new ones"

@@ -42,7 +42,8 @@ def describe_joins(plan: ClusterPlan) -> Iterator[str]:
 def describe_moves(plan: ClusterPlan) -> Iterator[str]:
     """Name the members whose machines have new addresses."""
     cluster, destroy = plan.cluster, plan.unfinished_destroy
-    # A destroy has deleted the steps of earlier moves, which run again and find nothing to do.
+    # An unfinished destroy has deleted the resources of earlier moves. They run again and find
+    # nothing to do, so name only the moves that begin in this update.
     moved = [each.instance for each in plan.moving if each.begins_move or not destroy]
     if not moved:
         return
@@ -112,7 +113,8 @@ def _changes(
         detail = Text(" ({etcd_repair} {repair})", repair=instance.repair)
         yield _Change("get<s|> all files, units and programs reinstalled", detail)
     if plan.unfinished_destroy:
-        # The steps that record its files may be deleted, so only the version can be compared.
+        # The destroy may have deleted the record of the member's files, so compare only the
+        # version.
         version = previous.version_of(instance)
         if version not in {"", cluster.settings.version}:
             yield _version_change(version, cluster.settings.version)

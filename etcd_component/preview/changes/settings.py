@@ -8,7 +8,8 @@ from etcd_component.advice.text import parameter
 from etcd_component.model import Instance
 from etcd_component.render import yaml_text
 
-# Ports are reported with their names in the inventory, see `_port_changes`.
+# The options with URLs are left out of the general comparison. `_port_changes` and
+# `_listener_changes` report their changes in the inventory's terms.
 _ADDRESSES = frozenset(
     {
         "listen-peer-urls",
@@ -64,7 +65,8 @@ def _parse_options(text: str) -> Mapping[str, Any]:
     options = yaml_text.load(text)
     if not isinstance(options, dict):
         return {}
-    # `client-cert-auth` is the only setting of that section that can change.
+    # `client-cert-auth` is the only setting of that section that can change, so keep it and drop
+    # the rest of the section.
     client_port = options.pop("client-transport-security", None) or {}
     return {**options, "client-cert-auth": client_port.get("client-cert-auth", False)}
 
