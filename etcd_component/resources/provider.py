@@ -195,7 +195,7 @@ def serve(directory: Path, argv: list[str]) -> None:
 
     if not argv:
         raise SystemExit("Pulumi starts this plugin. Use it with: pulumi package add DIRECTORY")
-    # Otherwise each task that waited for a failed step would print a traceback.
+    # Silence asyncio's log, or each task that waited for a failed step would print a traceback.
     logging.getLogger("asyncio").setLevel(logging.CRITICAL)
     signal.signal(signal.SIGINT, signal.SIG_DFL)
     asyncio.run(listen())

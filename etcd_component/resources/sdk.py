@@ -32,6 +32,7 @@ class _NeverRaised(pulumi.RunError):
 
 # From Pulumi 3.279 on, Pulumi's script that starts Python programs names this class in an `except`.
 # An older SDK lacks the class, so every refusal would end in an AttributeError and its tracebacks.
+# Add a substitute if the class is missing.
 vars(settings).setdefault("_ErrorAlreadyReported", _NeverRaised)
 
 
@@ -101,7 +102,7 @@ async def ids_of(resource: pulumi.Resource) -> list[str | None]:
     except grpc.RpcError as error:
         if "unknown resource" in error.details():  # The engine has skipped it.
             return ids
-        # Without the ID, the replacement of a machine would go unnoticed.
+        # Fail, because without the ID the replacement of a machine would go unnoticed.
         raise unsupported_engine(f"cannot look up a node's machine: {error.details()}") from None
     # Some providers make up an ID in a preview, so the ID does not reveal a change. Treat the
     # resource as changing if any of its outputs is unknown.
@@ -214,7 +215,8 @@ def require(
         await checked.future()
         return urn
 
-    # Dependent resources wait for the URN, which has no setter.
+    # Dependent resources wait for the URN, so replace it with an Output that waits for the check.
+    # The property has no setter, so write to `__dict__`.
     resource.__dict__["urn"] = resource.urn.apply(once_checked)
 
 

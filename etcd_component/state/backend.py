@@ -105,8 +105,8 @@ def require_at_rest(stack: str, state: Mapping[str, Any]) -> None:
 def import_state(stack: str, state: Mapping[str, Any]) -> None:
     """Replace the stack's state with `state`, whose secrets may be plain text."""
     pending = state["deployment"].get("pending_operations") or ()
-    # An import drops pending operations, so refuse if one belongs to the program's own resources.
-    # The pending operation is the only trace of what may have been created.
+    # An import drops all pending operations. For a resource of the user's own program, the pending
+    # operation is the only trace of what may have been created, so refuse the import.
     if any(is_foreign(operation["resource"]) for operation in pending):
         require_at_rest(stack, state)
     _pulumi(stack, "write the state", ["stack", "import"], stdin=json.dumps(state))

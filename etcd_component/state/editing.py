@@ -49,11 +49,12 @@ def rewrite_logins(
     commands, unknown = 0, set()
     for resource in filterfalse(resource_types.is_foreign, deployment.get("resources") or []):
         inputs = resource.get("inputs") or {}
-        # Skip the step `login`: it prepares the upload for that particular login, and removes
-        # nothing.
+        # Skip the step `login`. It prepares the agent's upload for the recorded SSH user only, and
+        # has no delete script that would need the new login.
         is_agent = resource_names.owner_of(resource["urn"], "login") and not inputs.get("delete")
         is_idle = is_agent or not any(inputs.get(name) for name in SCRIPTS)
-        # All steps of a lost machine are retained, so nothing connects to it again.
+        # Skip a retained step too. All steps of a lost machine are retained, and nothing connects
+        # to that machine again.
         if not _is_command(resource) or is_idle or resource.get("retainOnDelete"):
             continue
         before = steps.login_of(inputs)
@@ -164,7 +165,8 @@ def _is_command(resource: _Resource) -> bool:
 
 
 def _is_uninstall(resource: _Resource) -> bool:
-    # Pulumi runs nothing for what is deleted with its cluster, nor for a lost machine.
+    # Exclude a Command that is deleted with another resource or is retained, as on a lost machine,
+    # because Pulumi does not run its delete script.
     return (
         _is_command(resource)
         and not resource_types.is_foreign(resource)

@@ -30,7 +30,7 @@ Releases up to 0.6 would delete these steps. Releases 0.7 and 0.8, which wrote 0
 step's short script (the stub) without installing the launcher file that it needs.
 """
 FORMER_FILES: Final = "former_files"
-"""The name of the output of `Pki` that has the `FormerFiles` by client.
+"""The name of the output of `Pki` that records the outdated files which clients may still have.
 
 The output is registered even if it is empty, because a saved plan needs it.
 """

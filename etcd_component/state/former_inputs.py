@@ -54,7 +54,7 @@ class FormerInputs:
     keys: frozenset[str] = frozenset()
     """The names of the private keys."""
     readings: Mapping[str, tuple[int, str]] = field(default_factory=dict)
-    """For each clock, how often it was read and what it printed last."""
+    """For each Command that reads the local clock, its run counter and its last output."""
 
 
 def read(state: LastUpdate) -> FormerInputs:

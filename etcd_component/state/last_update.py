@@ -112,7 +112,7 @@ class LastUpdate:
     order: tuple[str, ...] = ()
     """The URNs in the order of the state; empty if the program could not export the state."""
     transports: Mapping[str, frozenset[Transport]] = field(default_factory=dict)
-    """The transports that the steps use, by cluster. The monitor's key is the empty name."""
+    """The SSH transports (built-in or OpenSSH) of the steps, by cluster; "" is the monitor."""
 
     def step(self, instance: str, step: Step | Service) -> RecordedCommand | None:
         """Return the Command for a step of an instance, or None if there is none."""
@@ -176,9 +176,9 @@ class LastUpdate:
         """
         if not self._is_retained(resource_types.INSTANCE, instance):
             return False
-        # A program's transform may have set the option on the instance, which is then not lost. In
-        # that case the instance's data directory resource inherits the option, but its name does
-        # not end in `LOST_DATA`.
+        # A program's transform may have set `retain_on_delete` on an instance that is not lost.
+        # Detect that by the instance's data directory resource: it then has the option too, but its
+        # name does not end in `LOST_DATA`.
         kind = resource_types.DATA_DIRECTORY
         is_transformed = any(
             self._is_retained(kind, name) and not name.endswith(resource_names.LOST_DATA)
@@ -195,7 +195,8 @@ class LastUpdate:
 
     def retains(self, kind: str, component: str, command: RecordedCommand | None) -> bool:
         """Return whether Pulumi would skip the deletion of a component's Command."""
-        # Without an export, only the component's own option is known.
+        # `order` is empty if the state could not be exported. The Command's own option is then
+        # unknown, so assume that the Command inherits the component's option.
         is_inherited = not self.order and self._is_retained(kind, component)
         return command is not None and (command.retain_on_delete or is_inherited)
 

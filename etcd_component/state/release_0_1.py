@@ -262,8 +262,9 @@ class _Conversion:
         """Return the name and the value of the Stash for a Command that only held its inputs."""
         triggers, secret = inputs.get("triggers") or [], as_secret(inputs.get("stdin") or "")
         if what.startswith("root-password"):
-            # The trigger is the ID of the run that created the password. In the first run, that
-            # equals the stack's ID.
+            # The trigger is the ID of the run that created the password. In the first run it equals
+            # the stack's ID, so store it as `begun`, which marks a cluster's first password that
+            # way.
             return what, {"password": secret, "begun": "".join(triggers)}
         if what.startswith("password"):
             return what, secret

@@ -44,8 +44,8 @@ def decode(stdout: str) -> Result | None:
     for first in filter(None, map(_FIRST_LINE.match, lines)):
         if first[1] != str(VERSION):
             raise ValueError(f"results of version {first[1]}")
-    # Raise only if the line just before the proof is a result line. A result that another program's
-    # output has split must not make the state unreadable.
+    # Report damage only if the line just before the proof is a result line. Otherwise another
+    # program's output may have split the result, which must not make the state unreadable.
     if lines and _LINE.match(lines[0]):
         raise ValueError("a damaged result")
     return None

@@ -37,7 +37,8 @@ def read(
     new_lines: list[str] = []
 
     def new(name: str, step: Step, former: Result) -> Result | None:
-        # A Command that failed or did not run has the result of an earlier update.
+        # A Command that failed or did not run keeps the result of an earlier update, so ignore a
+        # result that equals the recorded one.
         stdout = outputs.get(resource_names.of_step(name, step)) or ""
         result = results.decode(stdout)
         if result is None or result == former:

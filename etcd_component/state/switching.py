@@ -234,7 +234,8 @@ def _update_transport_mark(
     """
     name = component or resource_names.MONITOR
     kind = resource_types.CLUSTER if component else resource_types.MONITOR
-    # After a failed update with another parent, the state has a component twice.
+    # After a failed update that changed a component's parent, the state has the component twice. So
+    # handle the mark of each copy.
     parents = [
         each["urn"]
         for each in resources

@@ -136,8 +136,8 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
             self._init_from_model(name, args, opts)
         else:
             self._init_from_arguments(name, args, opts)
-        # A program that exports the component itself exports its instance attributes, so store
-        # these as such. `model` is left out, because it would reveal SSH logins.
+        # If a program exports the component itself, Pulumi exports only its instance attributes, so
+        # copy these values into instance attributes. Omit `model`, which would reveal SSH logins.
         for attribute in ("endpoints", "client_urls", "ca_cert", "root_password", "passwords"):
             vars(self)[attribute] = self._read(attribute)
 

@@ -47,7 +47,8 @@ class ClusterInputs(Inputs):
         Raises InvalidInventory or RunError.
         """
         self._values = await self.resolve()
-        # The URN resolves after the component's `depends_on`, which may set up the machines.
+        # The resources in the component's `depends_on` may set up the machines. The URN resolves
+        # after those resources, so wait for it before connecting.
         await component.urn.future()
         load = partial(self._load, unread_settings(self._run))
         assumed = await run_in_thread(load)
@@ -58,8 +59,9 @@ class ClusterInputs(Inputs):
         )
         self._configuration = review.configuration
         if any(map(is_left_open, assumed.unknown)):
-            # The children must get placeholders, which are sent to Pulumi as unknown values.
-            # Otherwise Pulumi would show an assumed value as certain.
+            # Pulumi would show an assumed value as certain. So load the model again with
+            # placeholders, which are marked strings that the children send to Pulumi as unknown
+            # values.
             with_placeholders = await run_in_thread(partial(load, for_resources=True))
             self._configuration = merge_placeholders(
                 review.configuration, assumed, with_placeholders

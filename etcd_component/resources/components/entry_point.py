@@ -24,6 +24,7 @@ def run_as_main(program: Callable[[], object]) -> None:
         SystemExit: `program` raised a `pulumi.RunError`, whose message was sent to Pulumi.
     """
     # Nearly all objects live until the end, and searching them for garbage takes a tenth of a run.
+    # So collect garbage rarely, and skip the collection at exit.
     gc.set_threshold(200_000)
     atexit.register(gc.freeze)
     try:

@@ -87,9 +87,9 @@ class Inputs:
             found = as_mapping(found, place) if has_value else pulumi.UNKNOWN
             found = await self._resolve(found, place)
             if found is None and not (sdk.is_mocked() or _LOGIN.match(place)):
-                # Refuse an Output whose value is None, as that of a misspelt output of another
-                # stack is. Using the argument's default instead could turn off the encryption of
-                # backups.
+                # An Output resolves to None if, for example, it names a misspelt output of another
+                # stack. Refuse it, because using the argument's default instead could turn off the
+                # encryption of backups.
                 raise display.run_error(
                     f"{place or 'args'} is an output without a value; no changes were made. Fix:"
                     " pass an output that has one, or omit the argument to get its default"

@@ -138,7 +138,8 @@ class Monitor(pulumi.ComponentResource):
         clusters: Sequence[ClusterResources],
         sources: Sequence[pulumi.Resource],
     ) -> None:
-        # The URN resolves after the component's `depends_on`, which may set up the machine.
+        # The resources in the component's `depends_on` may set up the machine. The URN resolves
+        # after those resources, so wait for it before connecting.
         await self.urn.future()
         review = await inputs.run_in_thread(
             UpdateReview(configuration, words=render_for_arguments).perform

@@ -144,9 +144,9 @@ def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration
         pulumi.RunError: The stack's state cannot be read, or Pulumi's SDK is not supported.
     """
     if sdk.is_mocked():
-        # `is_mocked` is also true outside a program, where there is no resource monitor. Such a
-        # caller may pass the result to a real update, so skip the lookup of logins only under real
-        # mocks.
+        # `is_mocked` is also true outside a Pulumi program. A caller there may pass the result to a
+        # real update, which needs the SSH logins. So skip their lookup only if Pulumi's resource
+        # monitor is set, which here means that a test has installed mocks.
         return inventory.load(get, environ, offline=bool(pulumi.runtime.settings.get_monitor()))
     _, directory, file = _stack_file()
     return inventory.load(

@@ -91,8 +91,9 @@ class Deliveries:
             if plan.hold:
                 self.left = self.left.apply(lambda _: cast("Any", pulumi.UNKNOWN))
         elif (plan.clients or plan.hold) and not sdk.is_mocked():
-            # Do not log in early during an operation: a server that does not answer could delay the
-            # operation's logins through the same bastion.
+            # Open the SSH connections to the clients' servers early, to save time. Skip that during
+            # a hold, and during an operation on the members, whose logins through the same bastion
+            # could be delayed by a server that does not answer.
             if run.keeps_connections() and not (context.plan.has_operation or plan.hold):
                 self._later.append(asyncio.ensure_future(self._log_in()))
             left: pulumi.Output[CredentialRotations] = pulumi.Output.from_input(self._deliver())

@@ -34,8 +34,8 @@ def redeliver(
     """
     places = {ClientOnServer(each.client, each.address) for each in trials}
     deployer = _deliver(plan, seen, places, visit)
-    # Check all Patroni clients of these servers, and not only the clients in `trials`. A request
-    # that omits a client would make the server take it for the previous name of another client.
+    # Check all Patroni clients of these servers, and not only the clients in `trials`. If a request
+    # omits a client, the server assumes that this client was renamed to one in the request.
     clients = [
         _limit_to_servers({at.address for at in places}, each) for each in patroni_clients(plan)
     ]
@@ -60,9 +60,9 @@ def _deliver(
     ]
     accepted = plan.cluster.settings.accept_demotion
     if seen.is_cure:
-        # An update that may let the cluster accept writes again goes ahead even if a login fails,
-        # and it invalidates Patroni's auth tokens. So reload each primary even if the reload of a
-        # replica fails.
+        # This update may let the cluster accept writes again, so it goes ahead even if a login
+        # fails, and it invalidates Patroni's auth tokens. Treat every scope's demotion as accepted,
+        # so that each primary is reloaded even if the reload of a replica fails.
         accepted = tuple(each.prefix for each in seen.reading.scopes)
     deployer = Deployer(visit, lambda: seen.reading, accepted, payloads)
     display.progress(f"Correcting the login of Patroni on {_addresses(places)}")

@@ -46,7 +46,7 @@ class Payload:
     bundle: ClientBundle
     former_names: tuple[str, ...]
     proves: verification.Successor
-    """The new credentials that a rotation must see in use on these servers."""
+    """The kinds of new credentials that these servers must use before a rotation can end."""
     probed_endpoints: tuple[str, ...] = ()
     """The endpoints of the new voters, which each server probes after receiving its files."""
 
@@ -216,15 +216,16 @@ class Deployer:
                     DeliveryReport(r.client, self._silent[login], has_answered=False)
                     for r in requests
                 ]
-            # Name every client of this server. The guest would mistake a client that is not in the
-            # request for a previous name of another client.
+            # Add a read-only request for each other client of this server. Otherwise the guest
+            # would assume that an omitted client was renamed to one in the request.
             keys = by_login[login][0].server.machine_keys
             colocated = {name: each for key in keys for name, each in self._colocated[key].items()}
             others = sorted(colocated.keys() - {each.client for each in requests})
             looks = [_request(colocated[name], LOOK) for name in others]
             return self._visit(login, [*requests, *looks])[: len(requests)]
 
-        # Only a bastion or a proxy limits how many logins may begin at once.
+        # A bastion or a proxy limits how many logins may begin at once, so use `for_each`, which
+        # respects that limit. Direct logins can use a larger pool.
         if any(map(route.is_proxied, by_login)):
             answers = for_each(ask, by_login)
         else:

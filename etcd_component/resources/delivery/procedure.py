@@ -71,7 +71,7 @@ class Goal:
 
     plan: DeliveryPlan
     bundles: Mapping[str, ClientBundle] = field(repr=False)
-    """The bundle of each client, by name."""
+    """The credentials and configuration to deliver to each client, by name."""
     passwords: Mapping[str, str] = field(repr=False)
     """The declared password of each held user that is not being removed."""
     accept_demotion: Sequence[str] = ()

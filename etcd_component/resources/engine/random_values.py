@@ -33,8 +33,8 @@ def stash(
     unprotected = opts.merge(pulumi.ResourceOptions(protect=False))
     key = tls.PrivateKey(name, algorithm="ECDSA", ecdsa_curve="P256", opts=unprotected)
     random = key.private_key_pem.apply(lambda pem: hashlib.sha256(f"{name}{pem}".encode()).digest())
-    # Depend on the key even after the value is recorded. Otherwise a destroy that is refused would
-    # delete the key, because it still deletes the resources that nothing depends on.
+    # A destroy that is refused still deletes the resources that nothing depends on. So keep the
+    # dependency on the key even after the value is recorded.
     opts = opts.merge(pulumi.ResourceOptions(depends_on=[key]))
     return persist_value(name, make(ordering.without_dependencies(random)), opts=opts)
 

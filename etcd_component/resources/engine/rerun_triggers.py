@@ -133,7 +133,8 @@ class RerunTriggers:
     has_arguments: bool = False
     """Whether the login comes from a program's arguments, and not from an inventory.
 
-    `switch-transport` cannot read arguments, so it may have recorded the login in another form.
+    The command `switch-transport` cannot read arguments, so it may have recorded the login without
+    its user and port. `_equivalent_login` then accepts that form as unchanged.
     """
     _inputs: FormerInputs = field(default_factory=_former_inputs, init=False)
     _equivalent_logins: dict[Login | None, Login | None] = field(default_factory=dict, init=False)
@@ -388,7 +389,7 @@ def _has_same_inputs(
         )
 
     inputs = pulumi.Output.all(*(getattr(scripts, name) for name in compared), stdin)
-    # Whether two secrets are equal is not secret.
+    # The result inherits the secret flag of the inputs but reveals no secret, so remove the flag.
     return pulumi.Output.unsecret(inputs.apply(same, run_with_unknowns=True))
 
 

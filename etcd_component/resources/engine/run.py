@@ -60,7 +60,7 @@ class EngineRun:
     A step, a leader transfer and the delivery of files to a client's server all count.
     """
     finished: list[pulumi.Resource] = field(default_factory=list)
-    """The last resource of each cluster."""
+    """The resource `finished` of each cluster, which waits for all steps of that cluster."""
     failed: list[str] = field(default_factory=list)
     """The names of the resources that have failed so far, or were skipped because of that."""
 
@@ -69,7 +69,10 @@ class EngineRun:
     clean_ups: list[Callable[[], None]] = field(default_factory=list)
     """The functions that remove temporary private keys if the run is interrupted."""
     omit_advice: Callable[[], None] = lambda: None
-    """A function that withdraws the advice for Ctrl-C, because a failed step gives its own."""
+    """A function that cancels the message which would advise the user after Ctrl-C.
+
+    It is called when a step fails, because the step's error has its own advice.
+    """
 
     _states: dict[type, object] = field(default_factory=dict, repr=False)
 

@@ -67,6 +67,7 @@ def _find_missing_interfaces() -> Iterator[str]:
     for name in ("_protect", "_outputs_registered") if root else ():
         if name not in vars(root):
             yield f"Stack.{name}"
-    # The interceptor and all data that a run's components share are stored on the monitor.
+    # The interceptor and all data that a run's components share are stored on the monitor, so the
+    # SDK must return the same monitor each time.
     if settings.get_monitor() is not settings.get_monitor():
         yield "one resource monitor for each run"

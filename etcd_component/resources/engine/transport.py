@@ -54,7 +54,10 @@ class Route:
     kept: KeptLogin | None = None
     """The recorded login, if it differs from `login` and the step may keep it."""
     launcher: KeptLauncher | None = None
-    """The recorded launcher or stub, if another release wrote it."""
+    """Whether the step keeps its recorded launcher or stub, and that script.
+
+    None unless the recorded script differs from the script of this release.
+    """
 
 
 def record_format(parent: pulumi.Resource, name: str, transport: Transport) -> FormatRecord | None:

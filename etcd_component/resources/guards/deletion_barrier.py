@@ -21,8 +21,8 @@ def require_finished(run: EngineRun, plan: ClusterPlan, steps: Sequence[pulumi.R
     after which the engine deletes nothing. `failed_steps` covers the steps that fail.
     """
     previous, cluster = run.previous, plan.cluster
-    # Count the names: after a failed update that changed a cluster's parent, the state has that
-    # name twice.
+    # After a failed update that changed a cluster's parent, the state has the cluster's name twice,
+    # and Pulumi deletes one copy. So count the names instead of using a set.
     recorded = Counter(
         each.name for each in previous.resources if each.kind == resource_types.CLUSTER
     )

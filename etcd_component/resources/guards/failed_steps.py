@@ -24,8 +24,9 @@ def watch(failed: list[str], recorded: Container[str]) -> None:
     """
 
     def record_failure(name: str, response: resource_pb2.RegisterResourceResponse) -> None:
-        # If a resource of another process fails, this process sees only that steps are skipped.
-        # `--target` causes the same response, but only for resources that are not in the state.
+        # If a resource of another process fails, this process sees only that steps are skipped. So
+        # count a skipped step as failed, but only if it is in the state: `--target` causes the same
+        # response for new resources.
         is_skipped = response.unknown and response.urn in recorded
         if is_skipped or response.result != resource_pb2.SUCCESS:
             failed.append(name)

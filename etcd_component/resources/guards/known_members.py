@@ -54,8 +54,8 @@ def wait_before(
 async def wait_with_progress(plan: ClusterPlan, wait: Wait) -> None:
     """Announce a wait, and show its progress until it is over."""
     text = f"{plan.place}: {wait.text}.\n  " + wait.advice + "."
-    # A wait removes the risk, so its message is minor. Without a wait, Patroni may be left with no
-    # member that it knows.
+    # A wait removes the risk, so its message is minor. A wait of 0 seconds may leave Patroni with
+    # no member that it knows, so its message is urgent.
     display.show(Message(text, rank=Rank.MINOR if wait.seconds else Rank.URGENT))
     for left in range(wait.seconds, 0, -_PROGRESS_SECONDS):
         display.progress(

@@ -95,8 +95,8 @@ def guard_removal(
             removals.append(removal)
         return []
 
-    # `prepare` adds no dependency, so the dependencies match the preview and a saved plan stays
-    # valid.
+    # Make the result wait for `prepare`, which resolves to an empty list. The dependencies then
+    # match those of the preview, so a saved plan stays valid.
     prepared = pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(prepare()))
     return pulumi.ResourceOptions(depends_on=settled).merge(prepared).depends_on
 

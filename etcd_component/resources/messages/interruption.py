@@ -39,6 +39,6 @@ def advise_if_stopped() -> Callable[[], None]:
             child.kill()
 
     # If the engine stops while the program still registers resources, the program gets an error and
-    # exits normally, which ends the child. So that error must carry the advice.
+    # exits normally, which kills the child before it prints. So put the advice into that error.
     interceptor.explain_stopped_engine(_ADVICE, applies=lambda: child.poll() is None)
     return atexit.register(end)

@@ -47,8 +47,8 @@ def _report(
     sign_of_life: Callable[[str], str],
     failed: pulumi.ErrorHookArgs,
 ) -> bool:
-    # The machine of a step that is being deleted is unknown, because this run did not register the
-    # step.
+    # This run has not registered a step that is being deleted, so its machine is unknown. Use an
+    # empty address for such a step.
     address, port = current.state(_RunState).machines.get(failed.name, ("", DEFAULT_PORT))
     if text := explanation(failed.name, address, port, failed.errors[0], sign_of_life):
         display.warn(text)

@@ -56,7 +56,8 @@ def report(
         return asyncio.ensure_future(_find_silent(cluster))
 
     async def check(name: str, known: Sequence[str | None]) -> None:
-        # The output of a join Command is known once the member has joined.
+        # Check only a member that has joined. Until then, the output of its join Command is
+        # unknown.
         warning = (await unreachable()).get(name) if known[0] else None
         # Skip the warning if the drift check has shown one for this member, because that check
         # knows the cause.

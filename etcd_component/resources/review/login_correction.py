@@ -36,7 +36,8 @@ def correct_logins(stack: StackPlan) -> StackPlan:
 def _defer_unsafe_steps(stack: StackPlan) -> StackPlan:
     """Defer the steps that are unsafe because a login still fails."""
     clusters = tuple(replace(plan, deferral=find_deferral(stack, plan)) for plan in stack.clusters)
-    # An update that defers steps removes the leaving members itself, and ends before the checks of
-    # the stage DELETIONS. So the data of the remaining members must be inspected now.
+    # An update that defers steps removes the leaving members itself, and ends before the usual
+    # checks of deletions. Those checks inspect the data of the remaining members, so inspect it
+    # now.
     shrinking = tuple(plan for plan in clusters if plan.deferral and plan.deferral.leaving)
     return replace(last_sound_data.observe(replace(stack, clusters=shrinking)), clusters=clusters)

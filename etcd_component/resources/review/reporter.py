@@ -94,7 +94,8 @@ class Reporter:
         if not plan.refusals:
             restored = {each.place for each in plan.clusters if each.restore}
             for each in plan.warnings:
-                # Advice to upgrade would distract from a restore.
+                # During a restore, omit the cluster's minor warnings, such as advice to upgrade,
+                # because they would distract from the restore.
                 if each.rank > Rank.MINOR or each.place not in restored:
                     self.warn(each)
             return
@@ -213,7 +214,8 @@ class Reporter:
         plans = {plan.cluster.name: plan for plan in stack.clusters}
         for report in reports:
             plan = plans.get(report.cluster.name)
-            # Members that are still to be adopted differ from the state in everything.
+            # Skip a cluster that is being adopted, because everything on its members would show as
+            # drift.
             if not plan or plan.adopting:
                 continue
             self.warn(*dependent_units.warnings((row.name, row.facts) for row in report.rows))

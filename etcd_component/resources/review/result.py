@@ -34,7 +34,10 @@ class PatroniBaseline:
     ready_for_tls_change: frozenset[str] = frozenset()
     """The prefixes of the scopes whose servers are known to accept this update's TLS change."""
     guarded_removal: GuardedRemoval | None = None
-    """The check before voters leave; None if none leaves, or no Patroni client has `hosts`."""
+    """The check that the database servers can reach a voter that stays, run before voters leave.
+
+    None if no voter leaves, or no Patroni client has `hosts`.
+    """
 
 
 @dataclass(frozen=True, slots=True, repr=False)

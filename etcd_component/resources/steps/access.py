@@ -48,8 +48,8 @@ def _command(steps: Steps, subcommand: str, *options: str | Sequence[str]) -> pu
     context, first, machine = steps.context, steps.model, steps.machine
     # Use `--instance`, because `--name` names the role or user here.
     subject = ("--cluster", first.cluster, "--instance", first.name, "--owner")
-    # These numbers make the step run again. A restored cluster needs that, because it has the users
-    # and passwords of the backup.
+    # Add the repair and restore counters, so that a higher value runs the step again. A restored
+    # cluster needs that, because it has the users and passwords of the backup.
     numbers = [("--repair", first.repair), ("--restored", context.plan.restore_number)]
     raised = [(flag, str(number)) for flag, number in numbers if number]
     off = [] if context.cluster.settings.requires_login else ["--auth-off"]
@@ -109,7 +109,8 @@ class DeclaredAccess:
         self._deletes_held = self._retire_held()
         if self.done or self._deletes_held or cluster.settings.unmanaged_access == "remove":
             created = self._create_all(passwords)
-            # Clients must not get a password before etcd accepts it.
+            # Make each password wait for the Command, so that no client gets it before etcd accepts
+            # it.
             self.passwords = {
                 name: pulumi.Output.all(password, created.urn).apply(lambda known: known[0])
                 for name, password in passwords.items()

@@ -37,7 +37,8 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
     value: pulumi.Input[object] = asdict(adoption.found)
     if pulumi.runtime.is_dry_run() and not adoption.found.version:
         value = pulumi.Output.from_input(pulumi.UNKNOWN)
-    # Store root's password first: once this record exists, no run may read it from a node.
+    # Store root's password before this record. Once the record exists, later runs no longer read
+    # the password from a node.
     opts = ordering.after([context.root.stash], opts)
     return [context.remember("adopted", value, opts, permanent=not adoption.is_corrected)]
 

@@ -88,11 +88,12 @@ def claim(
 
     keeps: pulumi.Input[bool] = recorded_path == current_path
     if not keeps and recorded_path.startswith(prefix) and recorded_path.endswith(suffix):
-        # The current login cannot read the files of the recorded login. So either everything is
-        # uploaded again, or nothing is.
+        # The agent was uploaded by another SSH user, whose home the current user cannot read. So
+        # keep the recorded path if the claim need not run, and otherwise upload the agent again.
         recorded = lines_for(pulumi.Output.from_input(recorded_path))
         if machine.reruns.has_current_login(contact):
-            # `switch-transport` recorded the current login, but did not prepare its home directory.
+            # The command `switch-transport` recorded the current login without creating the upload
+            # directory in its home. So if the path changes, force the step `login` to create it.
             keeps = ordering.without_dependencies(is_unchanged(recorded))
             again = keeps.apply(lambda kept: not kept)
         elif machine.reruns.recorded_login(node):
@@ -103,7 +104,8 @@ def claim(
     login = machine.run(
         contact,
         create=ready.apply(lambda _: machine.first_contact_line()),
-        # Run again for a new generation, because the machine may then lack the directory.
+        # A new generation means a rejoin, a repair or a restore, after which the machine may lack
+        # the upload directory. Append the generation, so that this step runs again.
         stdin=login_script(program) + (f"# {generation[1:]}\n" if generation else ""),
         keep_login=keeps,
         again=again,
@@ -149,5 +151,6 @@ def _pack() -> str:
         place = directory if directory.exists() else directory.parent
         unwritable = local_failures.unwritable_error(place, error)
         raise display.run_error(f"the agent cannot be packed, because {unwritable}") from error
-    # The engine of an inline program may have another working directory.
+    # With an inline program of the Automation API, the engine may have another working directory,
+    # so return an absolute path.
     return str(Path(path).absolute()) if run.is_inline() else path

@@ -49,8 +49,8 @@ class ClientCertificates(pulumi.ComponentResource):
         # Wait for the certificate without depending on it. With a dependency, a destroy would
         # delete the list of serial numbers early, although the nodes may still refuse the destroy.
         current = ordering.without_dependencies(identity.serial)
-        # The Command's output collects the serial number of each run. A serial number is hex, and
-        # so safe in a shell.
+        # Each run appends the current serial number to the Command's output, which thus lists all
+        # of them. A serial number is hex, so it needs no shell quoting.
         local.Command(
             self._serials(self._model.cert_generation),
             create=current.apply(lambda serial: f"echo {serial}"),

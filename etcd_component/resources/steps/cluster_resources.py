@@ -118,8 +118,8 @@ class ClusterResources:
 
         The resource depends on all others, so `pulumi destroy` reaches it first.
         """
-        # List the clients too, because a refused destroy still deletes whatever no protected
-        # resource depends on.
+        # Depend on the clients' certificates too, because a refused destroy still deletes each
+        # resource that no protected resource depends on.
         guarded = [finished, *self._context.clients.values()]
         # Depend on the instances only while the safeguard is on. Otherwise the update that turns it
         # off would wait for the step `guard` of a dead machine, and never unprotect this resource.

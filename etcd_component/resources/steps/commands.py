@@ -65,7 +65,8 @@ class Machine:
         self._format_record = format_record
         self._holds_connection = format_record is not None and not lost and run.keeps_connections()
         if format_record is not None and self._holds_connection:
-            # The record waits for the component's dependencies, which may set up the login.
+            # The component's dependencies may set up the SSH login. `format_record` resolves after
+            # them, so connect only then.
             format_record.apply(self._hold_connection)
 
     def _hold_connection(self, _: object) -> None:
@@ -186,7 +187,7 @@ class Machine:
             stdin=stdin,
             triggers=None if machine is None else [machine],
             logging=logging,
-            # A replacement must not run the old `delete` after the new `create`.
+            # In a replacement, run the old `delete` first, or it would undo the new `create`.
             opts=pulumi.ResourceOptions.merge(
                 pulumi.ResourceOptions(delete_before_replace=True), opts
             ),
@@ -230,8 +231,9 @@ class Machine:
                 raise display.run_error(render(error, self.terms))
 
         if deferred:
-            # Only the Command's outputs show whether it was due to run, because `--target` may have
-            # left it out.
+            # A deferred Command has `update` set until it first runs, and needs no proof until
+            # then. Read that from its outputs and not its inputs, because `--target` may have
+            # skipped it.
             outputs = pulumi.Output.all(command.update, command.stdout)
             sdk.require(command, outputs, lambda known: None if known[0] else check(known[1]))
         else:
@@ -248,8 +250,8 @@ class Machine:
         if self.lost and self.login.uses_openssh:
             return self.freeze_copy(name, opts)
         if triggers := self.reruns.triggers_of_copy(name):
-            # A changed element of `triggers` replaces the resource anyway, but adding the first
-            # element does not.
+            # The provider replaces the upload when an element of `triggers` changes, but not when
+            # the first element is added. So request the replacement explicitly.
             opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["triggers"]))
         is_copied = partial(self.reruns.is_copied, name, source, path)
         opts = self._wait_for_connection(opts, lambda: is_copied().apply(lambda stays: not stays))

@@ -27,7 +27,10 @@ class ClusterContext:
     clients: Mapping[str, ClientCertificates]
     """The component of each declared client, by name."""
     owner_record: pulumi.Stash
-    """The Stash with `owner`. All nodes depend on it, so it is deleted only with the cluster."""
+    """The Stash with the stack's ID.
+
+    All nodes depend on this Stash, so it is deleted only with the whole cluster.
+    """
     root: RootCredentials
     now: pulumi.Output[int]
     """The time from `clock.read`, in seconds since 1970."""

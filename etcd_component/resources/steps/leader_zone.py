@@ -30,7 +30,7 @@ from etcd_component.state import results
 
 
 def configure(plan: ClusterPlan, instances: Iterable[Instance]) -> list[pulumi.Resource]:
-    """Tell each node which voters its leader transfers prefer, if a leader's zone is set."""
+    """Tell each node which voters its leader transfers prefer, if `etcd_leader_zone` is set."""
     zones = Zones.from_cluster(plan.cluster)
     voters = (PLACEHOLDER,) if has_placeholder(str(zones)) else plan.zones.preferred_leaders
     commands: list[pulumi.Resource] = []

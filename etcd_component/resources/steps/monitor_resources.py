@@ -70,7 +70,8 @@ class MonitorResources:
             self._run("software", claimed),
             self._run("dashboards", hidden, dashboards),
             self._run("secrets", claimed, self._secrets()),
-            # Not secret: a preview shows which targets and rules change.
+            # Do not mark the configuration as secret, so that a preview shows which scrape targets
+            # and rules change.
             self._run("config", claimed, config, ("--data", model.data_dir)),
         ]
         self._serve(config, installed)

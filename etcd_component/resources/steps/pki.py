@@ -154,12 +154,13 @@ class Pki(pulumi.ComponentResource):
     def _generate(self, ca: GeneratedCa) -> _Authority:
         number = ca.number
         name = resource_names.generated_ca(self._cluster.name, number)
-        # Only the CA that signs is protected: in a rotation the other one is deleted.
+        # Protect only the CA that signs, because a CA rotation must be able to delete the other CA.
         signs = number == self._settings.issuer
         child = pulumi.ResourceOptions(parent=self, protect=self._settings.safeguard and signs)
         key = _key(name, child)
-        # An expired or postdated certificate is replaced, and keeps its key. A changed validity
-        # setting must not replace a valid certificate, because all members would restart.
+        # Let a renewal replace a certificate that has expired or is not valid yet; the key stays.
+        # Otherwise ignore a changed validity setting, because a new CA certificate would restart
+        # all members.
         own = (
             pulumi.ResourceOptions(protect=False)
             if ca.is_renewed
@@ -198,7 +199,8 @@ class Pki(pulumi.ComponentResource):
             # Force the replacement. The provider would keep the certificate if the text of the
             # previous CA was not strict PEM.
             opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["caCertPem"]))
-        # The request is derived from the secret key, but is not secret itself.
+        # The signing request inherits the secret flag from the key. It holds no secret, so remove
+        # the flag.
         request = pulumi.Output.unsecret(
             key.private_key_pem.apply(
                 lambda pem: csr.request(

@@ -62,9 +62,9 @@ def register(
     prepared = _prepare(first, restore, passwords, after)
     ready = [prepared, *_back_up(first, others, restore, prepared)]
     stopped = [_run(other, "restore-stop", wanted, ready) for other in others]
-    # Wait for `ready` too, because `restore-prepare` deletes any Patroni keys that were passed to
-    # the seed. In a repeated attempt the other members have already stopped, so waiting only for
-    # `stopped` would pass the keys before that deletion.
+    # The step `restore-prepare` deletes any Patroni keys that were passed to the seed, so pass them
+    # only after `ready`, which includes that step. Waiting for `stopped` is not enough: in a
+    # repeated attempt, the other members have already stopped.
     passed = restore_readings.pass_to_seed(
         context, first.steps.model, wanted.number, [*ready, *stopped]
     )
@@ -122,7 +122,7 @@ def _prepare(
         backup = cluster.settings.backup
         secrets["targets"] = store_arguments(backup, cluster.settings) if backup else {}
 
-    # The document is secret, because the password is.
+    # `stdin` inherits the secret flag from root's password, so this document needs no marking.
     def document(password: str, key: str, now: int, of_users: Mapping[str, str]) -> str:
         users = [*map(asdict, _logins(context.plan, of_users))]
         login = {**root_certificate.issue(key, now), "password": password}
@@ -173,7 +173,7 @@ def _back_up(
         return json.dumps({"settings": text, "logins": logins, "attempt": now})
 
     known = pulumi.Output.all(context.owner, context.root.logins, context.now)
-    # The document is secret, because the logins are.
+    # `stdin` inherits the secret flag from root's logins, so it needs no marking.
     stdin, flags = known.apply(document), (("--seed", first.steps.model.name), _peers(cluster))
     steps: list[StepCommand] = []
     for instance in [*(each for each in others if not each.steps.model.learner), first]:

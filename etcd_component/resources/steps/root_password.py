@@ -61,8 +61,8 @@ def root_credentials(
         persist_value(abandoned, _record(""), opts=opts)
     before: pulumi.Input[dict[str, str]] = {}
     if number > 1:
-        # If the previous generation's Stash is created only now, it is empty, because root never
-        # had that password.
+        # Register the previous generation's Stash to read its recorded password. If the state has
+        # no such Stash, root never had that generation, and the Stash gets an empty password.
         before = persist_value(
             resource_names.root_password(cluster.name, number - 1),
             _record(""),

@@ -18,8 +18,8 @@ def outputs(plan: DeliveryPlan, rotations: pulumi.Input[CredentialRotations]) ->
     if not (plan.clients or plan.rotations.number):
         return {}
     if plan.hold and pulumi.runtime.is_dry_run():
-        # Leave both outputs unknown, because a password that a preview does not know may turn out
-        # to be unchanged.
+        # A password that the preview does not know may turn out to be unchanged, and then needs no
+        # rotation. So leave both outputs unknown, which keeps a saved plan valid either way.
         return dict.fromkeys(("handovers", "held_passwords"), pulumi.UNKNOWN)
     known = pulumi.Output.from_input(rotations)
     passwords = known.apply(lambda it: {each.client: [*each.passwords] for each in it.unfinished})

@@ -35,7 +35,8 @@ def install() -> None:
 
     def completed(request: Any) -> Any:
         # Older SDKs call the mocks in a thread without the program's context. There `is_dry_run`
-        # answers for the first test of the process, so a preview would be taken for an update.
+        # answers for the first test of the process, so a preview would be taken for an update. So
+        # call the mocks in a copy of the program's context.
         response = context.copy().run(register, request)
         if request.custom and resource_types.PACKAGE in request.parent:
             inputs = MessageToDict(request.object)

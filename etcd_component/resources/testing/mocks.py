@@ -67,7 +67,8 @@ class EtcdMocks(Mocks):
         # Do not guess the output of the program's own Commands.
         if not args.typ.startswith(resource_types.COMMAND_PLUGIN):
             is_preview = pulumi.runtime.is_dry_run()
-            # `others` may have answered with a key that cannot sign.
+            # The user's mocks (`others`) may have returned a fake key that cannot sign. Ignore the
+            # error, and omit the certificate's outputs then.
             with ignoring(ValueError):
                 outputs |= mock_outputs.for_resource(args.typ, args.inputs, is_preview=is_preview)
         if self._others:
@@ -127,7 +128,7 @@ class EtcdMocks(Mocks):
         _ensure_event_loop()
         pulumi.runtime.set_mocks(self, preview=preview, logger=logger)
         mock_outputs.install()
-        # All tests of a process share the root resource.
+        # All tests of a process share the root resource, so clear the exports of earlier tests.
         root: Any = pulumi.runtime.get_root_resource()
         root.outputs.clear()
         exports: dict[str, Any] = {}
@@ -140,7 +141,8 @@ class EtcdMocks(Mocks):
             try:
                 program()
             except SystemExit as end:
-                # The program from `init` logs a refusal and exits, and a test shows no log.
+                # The program that the command `init` generates logs a refusal and exits. A test
+                # shows no log, so attach the refusal to the exception.
                 if isinstance(end.__context__, pulumi.RunError):
                     end.add_note(str(end.__context__))
                 raise
@@ -157,7 +159,7 @@ class EtcdMocks(Mocks):
 
 def _ensure_event_loop() -> None:
     """Give this thread an event loop. It has none from Python 3.14 on, or after `asyncio.run`."""
-    # Python 3.12 and 3.13 still create one, but with a warning.
+    # Python 3.12 and 3.13 create a missing loop here with a warning, so suppress that warning.
     with ignoring(RuntimeError), warnings.catch_warnings(action="ignore"):
         if not asyncio.get_event_loop().is_closed():
             return

@@ -24,9 +24,10 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
     )
     rollouts = [step.stdin or "" for name in present if (step := state.step(name, "rollout"))]
     newest = max(known, default=1)
-    # With the safeguard on, a reverted password change leaves its Stash, unprotected, for one more
-    # update. Ignore that generation. An update that lifts the safeguard unprotects the Stash too,
-    # but then the rollouts have the password in their input.
+    # With `etcd_safeguard` on, the Stash of the current generation is protected. A reverted
+    # password change leaves the abandoned generation's Stash unprotected for one more update, so
+    # ignore an unprotected newest generation. An update that turns the safeguard off also
+    # unprotects the Stash, so do not ignore a password that the rollouts have in their input.
     is_in_use = known.get(newest) and any(json.dumps(known[newest]) in each for each in rollouts)
     if state.has_safeguard(cluster) and newest not in protected and not is_in_use:
         newest = 0

@@ -140,9 +140,9 @@ def _has_proof(command: RecordedCommand | None) -> bool:
 
 
 def _waits_for_founders(state: LastUpdate, cluster: str, name: str) -> bool:
-    # A founding member's result "waiting" stays in the state after it has joined. A rollout proves
-    # that it has joined, because only members are rolled out. A removal deletes the rollout first,
-    # so a finished update counts as proof too.
+    # The result "waiting" stays in the state even after a founding member has joined, so look for
+    # other proof of the join. A rollout is proof, because only members are rolled out. A removal
+    # deletes the rollout first, so accept a finished update as proof too.
     has_waited = state.result(name, "member").member == "waiting"
     has_finished = state.is_stashed(resource_names.record(cluster, "ready"))
     return has_waited and not (has_finished or _has_proof(state.step(name, "rollout")))
@@ -184,7 +184,8 @@ def _rollout(command: RecordedCommand | None, desired: Mapping[str, Any]) -> Rol
     # An update records the desired command line before it runs anything, so a different line means
     # that the rollout is outstanding.
     is_current = desired.get("rollout") == without_sudo(command.text("create"))
-    # Releases up to 0.8 did not record the input that repeats a rollout.
+    # A forced repeat of a rollout changes only the input `logging`, so compare it with the desired
+    # value. Releases up to 0.8 recorded no desired value, so assume no repeat then.
     logging = command.inputs.get("logging") or ""
     awaits_repeat = desired.get("rollout_logging", logging) != logging
     result = command.result

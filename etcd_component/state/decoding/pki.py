@@ -78,8 +78,7 @@ def read(state: LastUpdate, cluster: str, instances: Mapping[str, InstanceRecord
 
 def certificate(state: LastUpdate, kind: str, name: str) -> CertificateRecord:
     """Return the certificate or CA of that type and logical name, or an empty record."""
-    # An interrupted update may leave two keys. The right key is the one that the certificate
-    # depends on.
+    # An interrupted update may leave two keys, so take the key that the certificate depends on.
     needed = state.exported.get((kind, name), {}).get("dependencies") or ()
     own = (each for each in map(resource_names.of_urn, needed) if each.startswith(name))
     keys = (state.secret_text(resource_types.PRIVATE_KEY, each, "privateKeyPem") for each in own)

@@ -38,8 +38,8 @@ def operations(
     found |= {*_counter_changes(members), *_version_changes(members)}
     if _changes_trust(record.pki, members):
         found.add(Operation.CA_ROTATION)
-    # Each operation above changes the rollout too, so report a plain restart only if there is no
-    # other.
+    # Each operation above also leaves rollouts (the members' restart steps) outstanding. So report
+    # a plain restart only if no other operation was found.
     if not found and any(each.rollout and not each.is_rolled_out for each in members.values()):
         found.add(Operation.RESTART)
     if record.access.is_root_changing:

@@ -18,7 +18,7 @@ class AccessRecord:
     """A cluster's users and passwords. Passwords are missing or empty if they are encrypted."""
 
     prunes: bool = False
-    """Whether unmanaged users and roles are removed."""
+    """Whether the last update was told to remove the etcd users and roles that are not declared."""
     root_passwords: Mapping[int, str] = field(default_factory=dict, repr=False)
     """Root's passwords by generation.
 
@@ -33,7 +33,7 @@ class AccessRecord:
     is_root_changing: bool = False
     """Whether root has a new password that is recorded, but not set in etcd."""
     generated: frozenset[tuple[str, int]] = frozenset()
-    """User and generation of each generated password."""
+    """The user's name and the generation of each password that was generated and not configured."""
     generated_passwords: Mapping[tuple[str, int], str] = field(default_factory=dict, repr=False)
     """The generated passwords, by user and generation."""
     given_passwords: Mapping[str, str] = field(default_factory=dict, repr=False)
@@ -47,14 +47,14 @@ class AccessRecord:
     """The grants of the managed users and roles, by name, under "user" and "role".
 
     A user or role is managed if the deletion of its step removes it from etcd. Its grants are None
-    if they cannot be decrypted. After an interrupted update, the cluster's outputs may be behind
-    these steps, or ahead of them.
+    if they cannot be decrypted. The grants come from those steps, because after an interrupted
+    update the cluster's outputs may list other users and roles than etcd has.
     """
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
 
     @property
     def working_passwords(self) -> dict[str, str]:
-        """`applied_passwords`, with the password last seen to work for each held user."""
+        """The passwords by user, as last set in etcd or, for a held user, as last seen to work."""
         held = {h.client: h.passwords[0] for h in self.rotations.unfinished if h.passwords}
         return {user: held.get(user, each) for user, each in self.applied_passwords.items()}
 

@@ -15,12 +15,12 @@ class AdoptionRecord:
     has_begun: bool = False
     """Whether the adoption has reserved a node for this stack.
 
-    Until then `found` may be corrected.
+    Until then, a new inspection may still replace the values in `found`.
     """
     is_finished: bool = False
     """Whether all members, users and backups are taken over.
 
-    The nodes are notified only after this is recorded.
+    The nodes are told that the adoption has finished only after the state records it.
     """
     is_auth_off: bool = False
     """Whether the inspection found authentication off, and no update has turned it on."""

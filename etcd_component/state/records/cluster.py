@@ -65,7 +65,7 @@ class ClusterRecord:
     Releases up to 0.4 did not record those machines.
     """
     declared: Mapping[str, Any] = field(default_factory=dict)
-    """The `cluster_document` of the last update, to compare with the current one; may be empty."""
+    """The settings that the last update recorded for comparisons (`cluster_document`), or empty."""
     deliveries: Mapping[str, Delivery] = field(default_factory=dict, repr=False)
     """The servers and file locations of each client with `hosts`, by name.
 
@@ -73,9 +73,9 @@ class ClusterRecord:
     """
     endpoints: tuple[str, ...] = ()
     installed_backup: Mapping[str, Any] = field(default_factory=dict, repr=False)
-    """The settings of `render.backup`, keys included; empty without backups."""
+    """The backup settings as they are installed on the nodes, with keys; empty without backups."""
     backup_key: Sequence[str] = field(default=(), repr=False)
-    """The fields of the backups' `AgeKey`; empty without a key."""
+    """The age recipient and identity that encrypt and decrypt backups; empty without a key."""
     proxy_login: str | None = field(default=None, repr=False)
     """The proxy's `user:password`; empty if it had no login, and None if that is unknown."""
     terms: Terms = Terms.INVENTORY
@@ -164,7 +164,7 @@ class ClusterRecord:
         if not members and Operation.DESTROY in self.under_way:
             # The destroy may have kept the instances' data, so their version still counts.
             members = list(self.instances.values())
-        # Prefer the other members, because a lost member's record dates from when it was lost.
+        # A lost member's record is not updated, so use it only if all members are lost.
         members = [each for each in members if not each.lost] or members
         binaries = [each.binary for each in members if each.binary]
         running = {each.rollout.version for each in members if each.rollout} - {""}
@@ -241,8 +241,7 @@ class ClusterRecord:
         """The unfinished operations, and which operations can no longer be undone.
 
         The rules in `shared/operations/table.py` decide from this whether another operation may
-        begin. The value has no troubles, such as a lost quorum, because those are observed on the
-        machines.
+        begin. Faults such as a lost quorum are not included, because only the machines show them.
         """
         irreversible = {Operation.RESTORE} if self.serving_restored_data else set()
         if self.access.root_generation > 1:

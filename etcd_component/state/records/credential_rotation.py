@@ -20,7 +20,7 @@ class CredentialRotation:
     """The client's name. After a rename, this is the previous name."""
     kind: Kind
     keys: str
-    """The client's prefix or key when the rotation began."""
+    """The etcd key or key prefix that the client could access when the rotation began."""
     hold: Hold
     successors: tuple[str, ...] = ()
     """The clients whose servers must be verified: this client, or those that replace it.
@@ -28,9 +28,9 @@ class CredentialRotation:
     Empty if those clients were removed, or lost their `hosts`, after the rotation began.
     """
     passwords: tuple[str, ...] = field(default=(), repr=False)
-    """The passwords that etcd may have for the held user `client`, the last seen to work first.
+    """The passwords that etcd may have for the client's user, the last seen to work first.
 
-    Empty if that user is not held, or the state's secrets are encrypted.
+    Empty if the hold does not include that user, or the state's secrets are encrypted.
     """
 
 
@@ -44,7 +44,7 @@ class CredentialRotations:
 
     unfinished: tuple[CredentialRotation, ...] = ()
     number: int = 0
-    """The number of updates that have had a rotation."""
+    """The number of updates that have had a rotation. It shows which of two records is newer."""
 
     @property
     def hold(self) -> Hold:

@@ -34,12 +34,15 @@ class RolloutRecord:
 
     version: str
     fingerprint: str
-    """A hash of the member's configuration, unit and trust; see `render.fingerprint`."""
+    """A hash of the configuration, unit, CAs and token key; see `render.fingerprint`."""
     counters: Counters
     is_current: bool
     """Whether the most recently started update got as far as this rollout."""
     awaits_repeat: bool
-    """Whether that update had to run the rollout again, and ended before it did."""
+    """Whether a forced repeat of this rollout, with unchanged inputs, is outstanding.
+
+    The most recently started update planned the repeat, and ended before the rollout ran.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +52,7 @@ class MoveRecord:
     count: int = 0
     """The number of moves that the node has taken part in."""
     announced: int = 0
-    """The number of those moves that the cluster knows of."""
+    """The number of the last move whose new peer URL was announced to the cluster."""
     former_address: str = ""
     address: str = ""
     """The address that the member last moved to; empty if it never moved."""
@@ -61,14 +64,15 @@ class RestoreProgress:
 
     begun: int = 0
     prepared: int = 0
-    """The last restore that was prepared. Like `switched`, it is set only on the seed."""
+    """The number of the last restore whose data was prepared here; set only on the seed."""
     switched: int = 0
+    """The number of the last restore whose data this member switched to; set only on the seed."""
     cleaned: int = 0
-    """The last restore after which the instance's previous data was deleted."""
+    """The number of the last restore after which the instance's previous data was deleted."""
     source: str = ""
     """The source that the seed has prepared the restore from."""
     request: str = ""
-    """The digest of the restore's `from` when it was prepared; release 0.2 recorded none."""
+    """A digest of `from` in `etcd_restore`, as the seed prepared it; empty after release 0.2."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,11 +89,11 @@ class Declared:
     client_url: str = ""
     peer_url: str = ""
     program: str = ""
-    """SHA-256 of the agent."""
+    """The SHA-256 of the agent, our program on the node."""
     quota: int = 0
     """The quota in bytes; 0 after an update by release 0.5 or earlier."""
     access: str = ""
-    """The cluster's `access_digest`; empty after an update by release 0.5 or earlier."""
+    """A digest of who may log in with which rights; empty after release 0.5 or earlier."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,12 +108,15 @@ class Reports:
     switch: Result = field(default_factory=Result)
     """The result of the switch to restored data, on the seed."""
     reset: Result = field(default_factory=Result)
-    """The result of `restore-reset`, on the other members."""
+    """The result of `restore-reset`, in which a member other than the seed sets its data aside."""
 
 
 @dataclass(frozen=True, slots=True)
 class InstanceRecord(MachineRecord):
-    """An instance after the last update. A field is None if no update has applied it."""
+    """An instance after the last update.
+
+    A field that no update has applied keeps its default, such as None, False or an empty value.
+    """
 
     name: str
     cluster: str
@@ -127,19 +134,29 @@ class InstanceRecord(MachineRecord):
     final_snapshot: bool = False
     """Whether a destroy keeps a snapshot of the data that it deletes (`etcd_final_snapshot`)."""
     origin: Sequence[str] | None = None
-    """The instance's first address, data directory and role; empty if they are secret."""
+    """The address, data directory and role (voter or learner) that were first recorded.
+
+    None if they are not recorded yet, and empty if they are secret.
+    """
     declared: Declared | None = None
     passwords: str = field(default="", repr=False)
-    """The digest of the declared passwords (`passwords_digest`), recorded along with `declared`."""
+    """A digest of the users' configured passwords at the last update; empty if there are none."""
     declared_peer_url: str = ""
-    """The declared peer URL. A state converted from release 0.1 has both URLs but no `declared`."""
+    """The peer URL that the last update declared.
+
+    The URLs are stored outside `declared` too, because a state converted from release 0.1 lacks
+    `declared`.
+    """
     declared_client_url: str = ""
     resource_ids: frozenset[str] = frozenset()
-    """`Node.resource_ids` at the last update that was not refused."""
+    """Digests of the IDs of the Pulumi resources, such as a VM, that provide the machine.
+
+    A changed ID reveals a replaced machine. An update that is refused does not change this field.
+    """
     data_notices: tuple[str, ...] = ()
-    """The names of the resources that tell a preview's reader what happens to the data."""
+    """The names of the resources that exist only to show in a preview whether the data is kept."""
     has_agent: bool = False
-    """Whether the agent was uploaded, which comes before the claim."""
+    """Whether the agent, our program on the node, was uploaded. The upload precedes the claim."""
     has_guard: bool = False
     binary: Binary | None = None
     revoked: tuple[str, ...] | None = None
@@ -148,7 +165,7 @@ class InstanceRecord(MachineRecord):
     """Certificates and keys by file name; empty if the state's secrets are encrypted."""
     kept_certificate: str = ""
     config: Mapping[str, str] | None = None
-    """`etcd.yaml` and the unit, by file name."""
+    """The installed `etcd.yaml` and systemd unit, by file name; None before their installation."""
     services: Mapping[str, Mapping[str, str]] = field(default_factory=dict, repr=False)
     """The files of each optional service, such as the exporter, by service and file name.
 
@@ -162,7 +179,7 @@ class InstanceRecord(MachineRecord):
     """
     defrag_settings: str = field(default="", repr=False)
     preferred_leaders: list[str] | None = None
-    """The voters that the node prefers in leader transfers; None without a leader's zone."""
+    """The voters that the node prefers in leader transfers; None without `etcd_leader_zone`."""
     has_tried_to_join: bool = False
     is_learner: bool = False
     joined_with: Counters = field(default_factory=Counters)
@@ -175,14 +192,17 @@ class InstanceRecord(MachineRecord):
     knows_adoption_finished: bool = False
     reports: Reports = field(default_factory=Reports)
     login: Login | None = field(default=None, repr=False)
-    """The login that installed its configuration; None if that cannot be decrypted."""
+    """The SSH login with which etcd's configuration was installed; None if unknown or encrypted."""
     root_passwords: tuple[str, ...] = field(default=(), repr=False)
-    """Root's passwords as its last join received them: the desired one, then the previous one."""
-    early_passwords: tuple[str, ...] = field(default=(), repr=False)
-    """Root's passwords as the step `binary` received them.
+    """The passwords of etcd's user root that the join step last received.
 
-    An adopted member already runs before its join step has recorded `root_passwords`, so these are
-    needed too.
+    The desired password comes first. During a password change, the previous password follows.
+    """
+    early_passwords: tuple[str, ...] = field(default=(), repr=False)
+    """The passwords of etcd's user root that the step which installs etcd last received.
+
+    An adopted member already runs before its join step has recorded `root_passwords`. Until then,
+    this field supplies the passwords.
     """
 
     @property
@@ -229,12 +249,12 @@ class InstanceRecord(MachineRecord):
 
     @property
     def has_pigsty_paths(self) -> bool:
-        """Whether its node provides Pigsty's files."""
+        """Whether the node keeps copies of its certificate files where Pigsty expects them."""
         return PIGSTY_PATHS.name in self.services
 
     @property
     def exporter_units(self) -> tuple[str, ...]:
-        """The texts of the units that export its node metrics."""
+        """The texts of the systemd units that export the node's metrics."""
         return tuple(self.services.get(EXPORTER.name, {}).values())
 
     @property
@@ -249,7 +269,7 @@ class InstanceRecord(MachineRecord):
 
     @property
     def client_url(self) -> str:
-        """The URL at which its installed configuration serves clients; empty without one."""
+        """The client URL in the installed configuration; empty without a configuration."""
         return client_url_in(self.etcd_config)
 
     @property
@@ -259,12 +279,12 @@ class InstanceRecord(MachineRecord):
 
     @property
     def is_rolled_out(self) -> bool:
-        """Whether its last rollout is current, and no update has installed other files since."""
+        """Whether the latest update rolled out the member, and no file has changed since."""
         return self.rollout is not None and self.rollout.is_current and not self.has_other_files
 
     @property
     def has_other_files(self) -> bool:
-        """Whether an interrupted update has installed files that its last rollout did not have.
+        """Whether an interrupted update has installed files after the member's last rollout.
 
         The member may run with the old or the new files: a reboot loads the new files, and so does
         a rollout that was not recorded. So this stays true after a revert of the files, until the

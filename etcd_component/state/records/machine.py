@@ -23,18 +23,18 @@ class ClaimRecord:
     """The claim of a node, and what its uninstall will do."""
 
     agent: str
-    """SHA-256 of the installed agent."""
+    """The SHA-256 of the installed agent, our program on the node."""
     counters: Counters
     first_address: str
     """Where the node was claimed, before any move; empty if unknown."""
     data_dir: str
     uninstall_removes: tuple[str, ...]
-    """Any of `data` and `software`."""
+    """What an uninstall deletes in addition: `data`, `software`, both or neither."""
     skips_final_snapshot: bool
     login: Login | None = field(repr=False)
-    """The login of the claim; None if it cannot be decrypted."""
+    """The SSH login with which the node was claimed; None if it cannot be decrypted."""
     prunes: tuple[str, ...] = ()
-    """The services that the claim has removed, if the node had them."""
+    """The undeclared optional services that the claim removed, if the node had them."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,7 +44,7 @@ class MachineRecord:
     was_reached: bool = False
     """Whether an update has logged in to the machine, which comes before the claim."""
     first_login: Login | None = field(default=None, repr=False)
-    """The login of the first step on the machine, which runs before the claim.
+    """The SSH login of the first step on the machine, which runs before the claim.
 
     After an interrupted update it may differ from the claim's login.
     """

@@ -13,9 +13,12 @@ class MonitorMachine(MachineRecord):
     """A machine that an update has logged in to, in order to install the monitor."""
 
     files: Mapping[str, str] = field(default_factory=dict)
-    """Its units, targets and rules, by file name."""
+    """The monitor's systemd units, scrape targets and alert rules, by file name."""
     serving_login: Login | None = field(default=None, repr=False)
-    """The login that started its services; None before that, or if it cannot be decrypted."""
+    """The SSH login with which the monitor's services were started.
+
+    None if they were not started yet, or if the login cannot be decrypted.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,7 +32,10 @@ class MonitorRecord:
     ca: CertificateRecord = field(default_factory=CertificateRecord)
     certificate: CertificateRecord = field(default_factory=CertificateRecord)
     machines: Mapping[str, MonitorMachine] = field(default_factory=dict)
-    """The machines by `resource_names.monitor_on`. After a failed update, there may be two."""
+    """The monitor's machines, by a name that contains the address (`resource_names.monitor_on`).
+
+    After a failed update, both the previous and the new machine may be listed.
+    """
 
     def machine(self, name: str) -> MonitorMachine:
         """Return the record of one machine, which is empty if the machine is new."""

@@ -58,7 +58,7 @@ class Revocations:
     ended: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """The serial numbers that a client's removal or change of login has revoked, by client."""
     labels: Sequence[str] = ()
-    """The entries that the revocation list of every member is to have."""
+    """The names of the revocations that every member's revocation list should contain."""
     incomplete_cas: Sequence[int] = ()
     """The generated CAs that may have signed client certificates which the state has forgotten."""
 
@@ -100,8 +100,9 @@ class PkiRecord:
     signers: frozenset[str] = frozenset()
     """The PEM chains of the CAs that signed the clients' certificates, each signer first.
 
-    Clients get their certificates only after all nodes, so a CA is listed until it is replaced
-    everywhere. The external CA is listed too while members keep their own certificates.
+    Clients get new certificates only after all nodes, so a previous CA stays listed until no node
+    uses it either. The external CA is listed too while adopted members keep the certificates that
+    they had before.
     """
     certificates: Mapping[str, CertificateRecord] = field(default_factory=dict)
     """The certificates of members and clients, by name."""
@@ -113,16 +114,19 @@ class PkiRecord:
     """The serial numbers of each client by name, whether or not its user was created."""
     revocations: Revocations = field(default_factory=Revocations)
     former_files: Mapping[str, FormerFiles] = field(default_factory=dict)
-    """The previous files by client. An update records them before it reaches a node."""
+    """The outdated endpoints and certificates that each client without `hosts` may still use.
+
+    An update records them before it changes any node.
+    """
     is_certified: bool = False
-    """Whether all members have run with certificates."""
+    """Whether an update has once installed certificates on all members and seen them all run."""
     signing: frozenset[str] = frozenset()
     """The label of the CA that has issued every certificate in use.
 
     An interrupted update may leave the labels of both the previous and the new CA.
     """
     trusted: frozenset[tuple[str, ...]] = frozenset()
-    """The labels of each bundle of several CAs that all members have run with."""
+    """The sets of several CAs that all members have trusted at once, each as a tuple of labels."""
 
     def ca(self, number: int) -> CertificateRecord:
         """Return a generated CA, or an empty record if it does not exist."""

@@ -65,7 +65,7 @@ class StackRecord:
     logins: frozenset[Login] = field(default=frozenset(), repr=False)
     """The logins of all recorded Commands, as far as they can be decrypted."""
     transports: Mapping[str, frozenset[Transport]] = field(default_factory=dict)
-    """The transports that the steps use, by cluster. The monitor's key is the empty name."""
+    """The SSH transports (built-in or OpenSSH) of the steps, by cluster; "" is the monitor."""
 
     def cluster(self, name: str) -> ClusterRecord:
         """Return the record of a cluster, which is empty if the cluster is new."""

@@ -84,7 +84,7 @@ class Instance(pulumi.ComponentResource):
         admitted = [self.certified] if plan.is_moving else []
         binary = files.install_binary(steps, checked, ready, admitted)
         self.installed = [binary, self.certified, files.install_config(steps, checked, admitted)]
-        # Uninstalling the node removes its services too.
+        # Uninstalling the node removes its services too, so skip their own delete scripts then.
         self.service_options = steps.depending_on(self.installed, deleted_with=claimed)
         services.register(steps, Moment.FILES, self.service_options)
         node.add_data_notice(steps, checked, address_is_output=sources.address_is_output)

@@ -19,8 +19,8 @@ def back_up_first(
 ) -> list[pulumi.Resource]:
     """Take a backup before the version or a CA changes.
 
-    The first voter stores its backup in all targets, and each further voter keeps one on its own
-    disk. `earlier` are the backup steps of the other voters.
+    The first voter stores its backup in all configured destinations, and each further voter keeps a
+    backup on its own disk. `earlier` are the backup steps of the other voters.
     """
     cluster, opts = steps.cluster, steps.depending_on([checked])
     if not cluster.settings.backup:
@@ -31,7 +31,7 @@ def back_up_first(
     if steps.model.name not in steps.plan.backup_first.further_voters:
         return []
     if steps.plan.backup_first.is_due:
-        # One at a time, so that the snapshots never load the disks of a majority.
+        # Take the snapshots one at a time, so that they never load the disks of a majority at once.
         turn = ordering.find_unfinished(earlier).apply(lambda _: [checked])
         opts = opts.merge(pulumi.ResourceOptions(depends_on=turn))
     # Build the line without `steps.command`, which adds the rejoin counter. A rejoin would then run
@@ -81,7 +81,7 @@ def install_binary(
         after = [*after, uploaded]
     for arch, sha256 in sorted(settings.archive_sha256.items()):
         options.append((f"--sha256-{arch}", sha256))
-    # The step gets the login of etcd's user root, because it takes a snapshot before an upgrade.
+    # The step takes a snapshot before an upgrade, so `stdin` has the login of etcd's user root.
     opts = ordering.after(awaited, steps.depending_on(after))
     return steps.run("binary", *options, stdin=stdin, opts=opts)
 
@@ -109,9 +109,9 @@ def install_certificate(
         pulumi.Output.all(**files).apply(join_sections)
     )
     name, create = steps.name("tls"), steps.command("tls", *keep, more=revoked)
-    # The hold keeps a client's former credentials valid during their rotation. Place it even if
-    # nothing is revoked: a restore runs this step too, and the node must then know which users to
-    # keep.
+    # A hold tells the node to keep a client's former credentials valid during their rotation. Place
+    # the hold even if no certificate is revoked: a restore runs this step too, and the node must
+    # then know which former users to keep.
     revokes = bool(steps.plan.delivery.hold.serials)
     held = hold.place_before(steps, name, create, stdin, after=checked, takes_away=revokes)
     return steps.machine.run(name, create=create, stdin=stdin, opts=opts.merge(held))
@@ -126,7 +126,7 @@ def install_config(
     running member: `member.roll_out` does.
     """
     version, texts = ("--version", steps.cluster.settings.version), steps.member.files
-    # Not secret: a preview shows which lines change.
+    # Do not mark the files as secret, so that a preview shows which lines change.
     stdin = join_sections({"etcd.yaml": texts.config, steps.cluster.unit: texts.unit})
     opts = ordering.after(awaited, steps.depending_on([checked]))
     return steps.run("config", version, stdin=stdin, opts=opts)

@@ -47,7 +47,8 @@ def join(
         # Ignore `create`, because it lists the peers at the time of the join. A later change of the
         # peers must not run the step again.
         ignore_changes=["create"],
-        # A member need not leave a cluster that is destroyed as a whole.
+        # If the whole cluster is destroyed, `bootstrap` is deleted too. Skip the script that leaves
+        # the cluster in that case.
         deleted_with=bootstrap,
         protect=steps.is_protected,
     )
@@ -55,9 +56,9 @@ def join(
     update, leave = steps.command("join", *learner, *rejoin), steps.command("leave")
     name, logins = steps.name("member"), steps.context.root.logins
     if steps.member.resumes_bootstrap:
-        # The token and the founders may have been corrected while this founder waited for the
-        # others, so always pass them again. After an interrupted update, only the agent knows which
-        # values the member started with.
+        # This founder has waited for the others, and the token or the list of founders may have
+        # been corrected meanwhile. After an interrupted update, only the agent knows which values
+        # the member started with. So always pass both values again, by using `create` as `update`.
         update = create
     else:
         as_founder = Scripts(create, create, leave)
@@ -118,7 +119,8 @@ def roll_out(
     steps, context = instance.steps, instance.steps.context
     model, pki, texts = steps.model, context.pki, steps.member.files
     keys = [pki.token_key.public_key_pem] if pki.token_key else []
-    # `--to` is a hash of the files that etcd reads at its start. A new hash reruns this Command.
+    # Pass a hash of the files that etcd reads at its start as `--to`, so that a changed file runs
+    # this Command again.
     fingerprint = pulumi.Output.all(pki.bundle, *keys).apply(
         lambda pems: [("--to", render.fingerprint(*texts, *pems))]
     )
@@ -165,7 +167,8 @@ def _desired_state(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
         "peer_url": model.peer_url,
         "program": agent_file.sha256(),
         "rollout": rollout.apply(without_sudo),
-        # A repeated rollout has the same command line, and differs only in this input.
+        # A rollout that is forced to run again has the same command line, and differs only in its
+        # input `logging`. Record that input too, so that an outstanding repeat can be detected.
         "rollout_logging": steps.machine.reruns.desired_logging(steps.name("rollout")) or "",
     }
 

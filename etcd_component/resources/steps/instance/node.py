@@ -34,7 +34,8 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
         ignore_changes=None if is_corrected else ["create"],
         protect=steps.is_protected and not is_corrected,
     )
-    # Store root's password first: a claimed node without it looks like an unfinished destroy.
+    # Store the password of etcd's user root before the claim. A state with a claimed node but
+    # without that password would be taken for an unfinished destroy.
     password = [steps.context.root.stash] if steps.member.node.is_new else []
     return agent_delivery.claim(
         steps.machine,
@@ -87,8 +88,8 @@ def _scripts(
         names = []
         if former := move.expects_data_from:
             desired.append(("--moved-from", former))
-    # These options reach only the first run, since changes of `create` are ignored. The agent asks
-    # the peers whether the cluster has removed the member whose data the node may hold.
+    # Pass these options only to the first run, in `create`, whose later changes are ignored. The
+    # agent uses the peers to ask whether old data on the node belongs to a removed member.
     once = ("--peers", steps.member.peers, "--quota", str(settings.quota_bytes))
     now = steps.context.now if steps.member.node.is_new else 0
     removal = [
@@ -183,8 +184,10 @@ def add_data_notice(steps: Steps, checked: pulumi.Resource, *, address_is_output
     elif steps.context.is_retained:
         fate = "kept"
     name = f"{model.name}: {model.data_dir}{machine}, {fate}"
-    # The aliases make this a rename. Otherwise a preview would show the data as deleted.
+    # List the recorded names as aliases, so that a changed name is a rename. Otherwise a preview
+    # would show the data as deleted.
     aliases = [pulumi.Alias(name=former) for former in recorded if former != name]
-    # Nothing depends on this resource, so a destroy reaches it first, like the safeguard.
+    # Nothing depends on this resource, so a destroy reaches it first. Protect it while
+    # `etcd_safeguard` is on, so that a refused destroy does not delete it.
     opts = steps.depending_on([checked], protect=steps.is_protected, aliases=aliases)
     pulumi.ComponentResource(resource_types.DATA_DIRECTORY, name, None, opts)

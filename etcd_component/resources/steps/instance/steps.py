@@ -19,13 +19,15 @@ Options = Sequence[str | Sequence[str]]
 
 def _steps_to_rerun(plan: ClusterPlan, member: MemberPlan) -> Sequence[Step]:
     """Return the steps that must run with unchanged inputs, because their work may be lost."""
-    # After an unfinished destroy, `guard_again` empties the node's list of the machines that missed
-    # a restore. Only the step `guard` writes that list again, so force it to run.
+    # Each node keeps a list of the machines that missed a restore. After an unfinished destroy, the
+    # extra step `reguard` protects the node against an uninstall again, and thereby empties that
+    # list. Only the regular step `guard` writes the list, so force it to run.
     guard: Sequence[Step] = ("guard",) if plan.unfinished_destroy else ()
     if member.node.is_half_removed:
         return "login", "agent", "node", *guard
-    # After a reverted edit Pulumi sees no change in the rollout, although the node has other files.
-    # Force the rollout to run.
+    # An interrupted update may have installed new files without recording the rollout, the step
+    # that restarts the member. If the edit is then reverted, Pulumi sees no change in the rollout,
+    # although the member may run with the new files. So force the rollout to run.
     return ("rollout", *guard) if member.repeats_rollout else guard
 
 

@@ -38,7 +38,7 @@ def guard_again(steps: Steps) -> list[pulumi.Resource]:
         create=steps.subject.apply(
             lambda subject: steps.machine.first_contact_line("guard", *subject, options=options)
         ),
-        # The time changes the input, which makes the step run again.
+        # Append the time as a shell comment, so that the input changes and the step runs again.
         stdin=pulumi.Output.format("{}# {}\n", if_claimed_script(), steps.context.now),
         opts=steps.depending_on([], hide_diffs=["stdin"]),
     )

@@ -55,8 +55,8 @@ def create_credentials(
     }
     revoked = [client.revoked for client in clients.values()]
     pki = Pki(cluster, plan.pki, plan.delivery, revoked, protected)
-    # If a member gets a new endpoint, wait for Patroni before all steps and not only before the
-    # restart. The member's new certificate is not valid for its previous address.
+    # If a member gets a new endpoint, its new certificate is not valid for its previous address. So
+    # wait until Patroni knows another member before any step runs, and not only before the restart.
     patroni_wait = wait_before(plan, patroni, DepartureKind.NEW_ENDPOINT)
     reading, now = clock.read(plan, protected.merge(patroni_wait))
     # Register the clock, the owner and root's password in this order in all updates, although only
@@ -107,10 +107,10 @@ def record_ca_rotation(
     certified: Sequence[pulumi.Resource],
     rollouts: Sequence[pulumi.Resource],
 ) -> list[pulumi.Resource]:
-    """Record the step of a CA rotation that this update completes, for `plan.pki.ca_rotation`.
+    """Record the stage of a CA rotation that this update completes, for `plan.pki.ca_rotation`.
 
-    The steps in `certified` end when all certificates are in place. The steps in `rollouts` end
-    when every member runs with the trusted CAs.
+    `certified` are the resources that finish when all certificates are in place. `rollouts` are the
+    resources that finish when every member runs with the trusted CAs.
     """
     name, rotation = context.cluster.name, context.plan.pki.rotation
     records: dict[str, Sequence[pulumi.Resource]] = {}

@@ -71,8 +71,8 @@ def change_members(
 
     reachability.report(plan, joins, list(rollouts.values()))
     update_summary.report(plan, joins, rollouts, [*restored, *lost])
-    # After an unfinished destroy, members must leave before `grant_access`, because its first step
-    # marks that destroy as undone.
+    # After an unfinished destroy, remove the undeclared members here, before `grant_access`. Once
+    # that phase has run its first step, the state no longer shows the unfinished destroy.
     leaves = _leave_after_destroy(context, [*earlier, *steps])
     return ChangedMembers(joins, list(rollouts.values()), [*steps, *leaves])
 

@@ -79,7 +79,8 @@ def _record_bootstrap(
             depends_on=[context.owner_record],
             # A correction replaces the record, and Pulumi does not replace a protected resource.
             protect=False if is_corrected else None,
-            # Otherwise `--replace` would make all members leave, and join again.
+            # Delete the record before its replacement, except in a correction. Otherwise
+            # `--replace` would make all members leave, and join again.
             delete_before_replace=not is_corrected,
         ),
     )
