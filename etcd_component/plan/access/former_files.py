@@ -1,7 +1,7 @@
 """The outdated files that clients without `hosts` may still have, and when the files fail.
 
 The user copies the endpoints and certificates of such clients by hand. So the state remembers the
-former ones until the user runs `etcd-cluster client-replaced`.
+former ones until the user runs the command `client-replaced`.
 """
 
 import hashlib
