@@ -12,7 +12,7 @@ import re
 def as_number(text: str) -> int:
     """Return the non-negative integer that a text spells, or 0 if it is anything else."""
     text = text.strip()
-    return int(text) if text.isdigit() else 0
+    return int(text) if text.isdecimal() else 0
 
 
 def from_base64(text: str) -> bytes:
