@@ -33,7 +33,7 @@ _NAMES = {
 FIXED_PATRONI = "4.1.3 or newer (4.0.9 in the series 4.0, 3.3.10 in 3.3)"
 """The releases of Patroni that messages advise.
 
-Refusals use the lower bounds in `shared.patroni.compatibility` instead.
+The check that refuses an old Patroni has its own, lower limits in `shared.patroni.compatibility`.
 """
 
 BEFORE_UPGRADE = f"first update any Patroni that logs in to {FIXED_PATRONI}"
@@ -87,7 +87,8 @@ class ClientStep(NamedTuple):
     pauses: bool = False
     """Whether the step advises pausing Patroni.
 
-    That is needless if Patroni is paused already, and fails if etcd takes no writes.
+    Such advice does not apply if Patroni is paused already, or if etcd takes no writes, because the
+    pause would fail.
     """
     is_by_hand: bool = False
     """Whether the step is needed only for a client whose files the user installs by hand.
@@ -103,7 +104,7 @@ class Need(NamedTuple):
     """A row of the table: one kind of edit, and the steps that it requires of clients."""
 
     edit: str
-    """What happens, as a clause."""
+    """The kind of edit, described as a clause such as "users are removed"."""
     before: tuple[ClientStep, ...] = ()
     afterwards: tuple[ClientStep, ...] = ()
     interrupts: bool = False
@@ -125,7 +126,11 @@ _RESTART_VIP_MANAGER = _by_hand(VIP_MANAGER, f"restart it with its new files, bu
 _RESTART_API_SERVERS = _by_hand(
     KUBERNETES, "restart one API server after another with the new files"
 )
-"""An API server reads its own certificate for each connection, but the CAs only when it starts."""
+"""The step that makes Kubernetes trust other CAs.
+
+An API server reads the CAs only when it starts, so it needs a restart. It needs none for a new
+certificate, which it reads for each connection.
+"""
 _RECONFIGURE_API_SERVERS = ClientStep(
     KUBERNETES,
     "it never learns of new members, so give each API server the new list of endpoints, and"

@@ -70,8 +70,10 @@ INSTALL = (
 New certificate paths need a restart, because Patroni keeps the old paths over a reload.
 """
 
-# Patroni merges the files of a directory in byte order, and the last value of a key wins.
-# A section in flow style, or an alias, may override any value unseen, so it yields no output.
+# The start of a command that reads a value from Patroni's configuration. Like Patroni, it reads the
+# files of a directory in byte order, and lets the last value of a key win. It cannot parse an
+# `etcd3` section in YAML's flow style or with an alias, so it then prints no value instead of a
+# wrong one.
 _AWK = (
     "find -L ${PATRONICTL_CONFIG_FILE:?} -maxdepth 1 -name '*.y*ml' | LC_ALL=C sort"
     r""" | xargs awk '{gsub(/#.*|[\r"\47]/,""); sub(/ +:/,":")}"""

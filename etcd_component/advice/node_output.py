@@ -16,7 +16,10 @@ from etcd_component.advice.text import join
 
 _COMMAND = re.compile(r"`((?:pulumi|etcd-cluster) [^`\n&|;<>'\"]+)`")
 _OTHER_STACK = "the stack that created it"
-"""The commands in a line with these words are not for the reader's stack."""
+"""Words that mark a line as advice for another stack than the reader's.
+
+The commands in such a line are not marked, so that the reader's stack is not added to them.
+"""
 
 
 def mark_commands(output: str) -> str:

@@ -36,7 +36,7 @@ class Edit(Part):
     value: object
     """The new value, or an `EditKind`."""
     instance: str = ""
-    """The instance on whose host it is set; empty for the whole cluster."""
+    """The instance on whose host the parameter is set; empty for the whole cluster."""
     is_parameter = True
 
     def render(self, terms: Terms, _spell: Spelling = str) -> str:
@@ -75,7 +75,7 @@ class Action(Enum):
     """Start a member that was handed back, with the tool that ran it before its adoption."""
     SET_CLOCK = "set-clock"
     UNDO_EDIT = "undo-edit"
-    """Put the declaration back to that of the last update."""
+    """Change the inventory or program back to what the last update applied."""
     NEW_CLUSTER = "new-cluster"
     """Move the clients to a new cluster, because the running one cannot be adopted."""
     OTHER = "other"
@@ -84,7 +84,7 @@ class Action(Enum):
     LOOK = "look"
     """The cause is unknown, and the words say where to look."""
     REFER = "refer"
-    """Another finding has the steps."""
+    """The reader is referred to another finding, which has the steps to take."""
 
 
 _INDEFINITE = (Action.DECIDE, Action.LOOK, Action.REFER)

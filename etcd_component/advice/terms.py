@@ -71,5 +71,6 @@ def _as_python(value: object) -> str:
     if isinstance(value, dict):
         entries = ", ".join(f'"{key}": {_as_python(each)}' for key, each in value.items())
         return f"{{{entries}}}"
-    # A template may have quoted it for YAML.
+    # Strip any quotes that a template has put around the value for YAML, so that it is not quoted
+    # twice.
     return json.dumps(value.strip('"')) if isinstance(value, str) else str(value)

@@ -63,7 +63,8 @@ class Text(str):
         return text
 
     def __getnewargs_ex__(self) -> tuple[tuple[str], dict[str, object]]:
-        # A copy must be built from the template: the rendered words may contain braces.
+        # Make `copy` and `pickle` rebuild the text from its template. The rendered words may
+        # contain braces, which would be taken for fields.
         return (self.template,), self.values
 
     def __str__(self) -> str:
@@ -155,7 +156,8 @@ def flatten(text: str, terms: Terms, spell: Spelling = str) -> str:
         return str.__str__(text)
 
     def without_backticks(field: re.Match[str]) -> str:
-        # An argument is rendered with backticks of its own.
+        # Drop the template's backticks around a parameter, because a program's argument is rendered
+        # with backticks of its own.
         is_term = field[2] not in text.values or _is_parameter(text.values[field[2]])
         return field[1] if is_term and terms is Terms.ARGUMENTS else field[0]
 

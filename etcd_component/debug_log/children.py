@@ -57,7 +57,9 @@ def _label(argv: _Argv) -> str:
     flags = (
         f"--stack {value}" if name == "stack" and value else f"--{name}"
         for name, value in PulumiCommandLine.parse(words, {}).flags
-        if len(name) > 1  # A single letter may come from an unknown flag's value.
+        # Omit flags of one letter, which may be a piece of an unknown flag's value, and so of a
+        # secret.
+        if len(name) > 1
     )
     return " ".join([*filter(str.isalpha, command), *flags])
 

@@ -39,7 +39,8 @@ class _LineHandler(logging.Handler):
         moment = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(record.created))
         text = printable(without_url_secrets(record.getMessage()))
         for write in self.writers:
-            with contextlib.suppress(OSError):  # A full disk must not stop an update.
+            # Ignore a failed write, because a full disk must not stop an update.
+            with contextlib.suppress(OSError):
                 write(f"{moment}.{int(record.msecs):03}Z [{record.process}] {text}")
 
 
@@ -88,7 +89,7 @@ def file_writers(*variables: str, warn: Callable[[str], None]) -> list[Writer]:
 
 def _append(path: str, line: str, end: str = "\n") -> None:
     """Append with a single write, so that the lines of two processes never mix."""
-    # Without O_NONBLOCK, opening a named pipe would wait for a reader.
+    # Open with O_NONBLOCK, because opening a named pipe would otherwise wait for a reader.
     flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK
     descriptor = os.open(path, flags, 0o600)
     try:

@@ -42,13 +42,14 @@ def _settings(settings: Settings) -> dict[str, Any]:
     """Return the keys for the settings. Keep their order: any change restarts the members."""
     return {
         **entries(settings, "heartbeat_interval", "election_timeout", "quota_bytes"),
-        # etcd does not compact by default, so the database would grow until it reaches the quota.
+        # Turn on compaction, which is off by default. Without it the database would grow until it
+        # reaches the quota.
         "auto-compaction-mode": "periodic",
         **entries(settings, "compaction_retention", "snapshot_count", "metrics"),
         "logger": "zap",
         **entries(settings, "log_level"),
         "log-outputs": ["stderr"],
-        # Patroni uses the gateway.
+        # Enable the gRPC gateway, because Patroni talks to etcd through it.
         "enable-grpc-gateway": True,
         "tls-min-version": "TLS1.2",
         **_corruption_checks(settings),
@@ -83,15 +84,15 @@ def _transport(cluster: Cluster) -> dict[str, Any]:
             **files,
             "client-cert-auth": cluster.settings.allows_cert_logins,
         },
-        # Client certificates are from the same CA. Only members' certificates hold the cluster's
-        # name, so clients cannot use the peer port.
+        # Clients' certificates are from the same CA as the members'. To keep clients off the peer
+        # port, require the cluster's name, which only the members' certificates hold.
         "peer-transport-security": {
             **files,
             "client-cert-auth": True,
             **({"allowed-hostname": [cluster.name]} if cluster.settings.named_peers else {}),
         },
-        # etcd documents the CRL only as a flag, and ignores flags if there is a configuration file.
-        # In that file it accepts the names of its Go structs.
+        # etcd documents the CRL only as a flag, but ignores flags if there is a configuration file.
+        # So set the CRL by the names of etcd's Go structs, which the file accepts too.
         "ClientTLSInfo": {"CRLFile": f"{pki}/revoked.crl"},
         "PeerTLSInfo": {"CRLFile": f"{pki}/revoked.crl"},
     }

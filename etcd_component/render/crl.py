@@ -9,7 +9,8 @@ from collections.abc import Iterable
 
 def sign(ca_cert: str, ca_key: str, serials: Iterable[int]) -> bytes:
     """Return a CRL in DER with these serials, signed by the CA (PEM) and valid as long as it."""
-    # This import takes 0.1 s, which the preview of a new cluster can do without.
+    # Import here, because the import takes 0.1 s, and the preview of a new cluster does not need
+    # it.
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes, serialization
     from cryptography.hazmat.primitives.asymmetric import ec, rsa
@@ -24,7 +25,8 @@ def sign(ca_cert: str, ca_key: str, serials: Iterable[int]) -> bytes:
         .next_update(issuer.not_valid_after_utc)
     )
     for serial in sorted(set(serials)):
-        # The actual date is not recorded, and a constant one keeps the bytes the same.
+        # The actual date of the revocation is not recorded. Use the start of the CA's validity,
+        # which keeps the CRL's bytes the same in every run.
         revoked = x509.RevokedCertificateBuilder().serial_number(serial).revocation_date(issued)
         builder = builder.add_revoked_certificate(revoked.build())
     needs_hash = isinstance(key, ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey)

@@ -22,7 +22,8 @@ def request(
     The same arguments give the same text, so an update that changes nothing issues no certificate.
     The subject omits a `common_name` or an organizational `unit` that is empty.
     """
-    # This import takes 0.1 s, which the preview of a new cluster can do without.
+    # Import here, because the import takes 0.1 s, and the preview of a new cluster does not need
+    # it.
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes, serialization
     from cryptography.hazmat.primitives.asymmetric import ec

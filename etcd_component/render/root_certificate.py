@@ -10,22 +10,28 @@ import ipaddress
 _DAY = dt.timedelta(days=1)
 """How long the certificate is valid before and after its issue.
 
-Clocks may differ, and a restore may have to wait for an upload.
+A whole day allows for clocks that differ, and for a restore that has to wait for an upload.
 """
 
 
 def issue(secret: str, seconds: int) -> dict[str, str]:
-    """Return a `certificate` and its `key` as PEM, for a server on the loopback and its client.
+    """Return a self-signed certificate for root and its key, as PEM under `certificate` and `key`.
 
-    Both derive from `secret`, which must not be guessable, and from the time in seconds since 1970.
+    The one certificate serves both ends of the connection: the temporary etcd presents it on
+    127.0.0.1, and the restore logs in with it as root.
+
+    The result depends only on the arguments, so `secret` must not be guessable. `seconds` is the
+    time of issue, in seconds since 1970.
     """
-    # This import takes 0.1 s, which the preview of a new cluster can do without.
+    # Import here, because the import takes 0.1 s, and the preview of a new cluster does not need
+    # it.
     from cryptography import x509
     from cryptography.hazmat.primitives import hashes, serialization
     from cryptography.hazmat.primitives.asymmetric import ec
 
     digest = hashlib.sha256(f"root {seconds} {secret}".encode()).digest()
-    # Any number of 31 bytes is below the order of the curve.
+    # A private key must be above 0 and below the order of the curve. So take only 31 bytes of the
+    # digest, and add 1.
     key = ec.derive_private_key(int.from_bytes(digest[:31], "big") + 1, ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "root")])
     now = dt.datetime.fromtimestamp(seconds, dt.UTC)

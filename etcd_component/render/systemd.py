@@ -55,7 +55,8 @@ SystemCallErrorNumber=EPERM
 PORTABLE_SANDBOX = SANDBOX.replace("PrivateUsers=yes\n", "")
 """`SANDBOX` without a user namespace, which some machines forbid.
 
-etcd's own unit does not need this variant, because it adapts to such machines by itself.
+etcd's own unit does not need this variant: on such a machine the agent turns `PrivateUsers` off
+with a drop-in.
 """
 
 

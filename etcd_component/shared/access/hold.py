@@ -16,7 +16,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
 _INTERIM = "+interim-"
-"""The infix of an interim user's name. Declared names cannot contain `+`, so none collides."""
+"""The infix of an interim user's name.
+
+Declared names cannot contain `+`, so an interim user never has the name of a declared user.
+"""
 
 
 def interim_user(user: str, number: int = 1) -> str:
@@ -39,7 +42,10 @@ class Hold:
     """The logins and certificates that stay valid until clients use their replacements."""
 
     users: tuple[str, ...] = ()
-    """The names of the held users in etcd. Each keeps its password and its interim users."""
+    """The names of the held users in etcd.
+
+    A held user keeps its current password, and its interim users are held too.
+    """
     roles: tuple[str, ...] = ()
     serials: tuple[str, ...] = ()
     """The serial numbers of the held certificates, in hex.

@@ -194,14 +194,14 @@ def _tls_obstacles(found: Found) -> Iterator[MachineFinding]:
     for kind, port in (("client", found.client), ("peer", found.peer)):
         plain = [url for url in port.listens if not _has_tls(url)]
         if len(plain) == len(port.listens):
-            # TLS cannot be turned on in place. The member list keeps its http URLs, so members that
-            # restart with TLS would lose the quorum.
+            # Advise a new cluster, because TLS cannot be turned on in place: the member list keeps
+            # its http URLs, so members that restart with TLS would lose the quorum.
             yield MachineFinding(
                 Coded("adopt-port-without-tls", "the {kind} port has no TLS", kind=kind), MOVE
             )
         elif plain:
-            # Patroni switches to the advertised URLs, whichever URL it was configured with. A plain
-            # listener can therefore be closed only if all advertised URLs have TLS.
+            # Patroni switches to the advertised URLs, whichever URL it was configured with. So
+            # advise closing the plain listener only if all advertised URLs have TLS.
             can_close = kind == "client" and all(map(_has_tls, port.urls))
             yield MachineFinding(
                 Coded(
@@ -212,8 +212,9 @@ def _tls_obstacles(found: Found) -> Iterator[MachineFinding]:
                 adoption_ways.close_listener() if can_close else MOVE,
             )
         elif not (port.ca_pem and port.cert_pem):
-            # etcd's gRPC gateway connects to the client port with the member's own certificate. The
-            # peers' CA can be trusted there only if it accepts that certificate.
+            # etcd's gRPC gateway connects to the client port with the member's own certificate. So
+            # advise trusting the peers' CA on that port only if that CA accepts the member's
+            # certificate as a client's.
             peer = found.peer
             can_trust = peer.issuers and peer.is_for_clients and port.cert_pem == peer.cert_pem
             yield MachineFinding(
@@ -234,8 +235,8 @@ def _has_tls(url: str) -> bool:
 def _ca_obstacles(found: Found) -> Iterator[MachineFinding]:
     client_cas, peer_cas = map(certificates_in, (found.client.ca_pem, found.peer.ca_pem))
     if {*client_cas} != {*peer_cas}:
-        # The two CAs cannot be merged: if both ports trusted both, any client could act as a
-        # member.
+        # Advise a new cluster, because the two CAs cannot be merged: if both ports trusted both
+        # CAs, any client could act as a member.
         yield MachineFinding(
             Coded(
                 "adopt-separate-cas",
@@ -285,8 +286,8 @@ def _layout_obstacles(found: Found) -> Iterator[MachineFinding]:
 
 def _extra_url_obstacles(found: Found) -> Iterator[MachineFinding]:
     if http := found.settings.get("listen-client-http-urls"):
-        # The clients of that URL cannot switch to the client port before the adoption, because that
-        # port serves no HTTP while this flag is set.
+        # Advise a new cluster. The clients of the HTTP listener cannot switch to the client port
+        # before the adoption, because the client port serves no HTTP while this flag is set.
         yield MachineFinding(
             Coded("adopt-http-listener", "{url} serves only HTTP, and would be closed", url=http),
             MOVE,
@@ -314,12 +315,12 @@ def _extra_url_obstacles(found: Found) -> Iterator[MachineFinding]:
 
 
 def _cluster_obstacles(found: Found) -> Iterator[MachineFinding]:
-    # A NOSPACE alarm does not block the adoption of a member that this package installed. Its root
-    # password may be lost, so the adoption itself resets the password and frees space; see
-    # `_quota_mismatches`.
+    # Count NOSPACE as an obstacle only if another tool installed the member. If this package
+    # installed it, the adoption can reset a lost root password and free space itself.
+    # `_quota_mismatches` checks that the database then fits the quota.
     alarm = {Trouble.NOSPACE_HISTORY} if found.is_full and not found.installed else ()
-    # Before the adoption no stack has root's login. The rules in `operations.table` treat that like
-    # a lost Pulumi state.
+    # Before the adoption no stack has root's login, just as after the loss of a Pulumi state. So
+    # ask the rules in `operations.table` what is allowed after such a loss.
     decision = table.decide_in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
     if decision.is_refused:
         yield MachineFinding(
@@ -345,11 +346,12 @@ def _cluster_obstacles(found: Found) -> Iterator[MachineFinding]:
                 ),
                 adoption_ways.remove_member(member.id),
             )
-    # If this package installed the member, no other tool can finish its upgrade, so the adoption
-    # finishes it.
+    # Refuse a half-done upgrade only if another tool installed the member, because that tool can
+    # finish the upgrade. If this package installed the member, the adoption finishes the upgrade.
     minor = minor_of(found.cluster_version)
     if not found.installed and minor not in {"", minor_of(found.version)}:
-        # etcd does not support a rolling upgrade from 3.4 with authentication on.
+        # etcd does not support a rolling upgrade from 3.4 with authentication on, so advise a new
+        # cluster if the cluster's version is still that old.
         is_too_old = is_older(minor, minors.OLDEST.name)
         yield MachineFinding(
             Coded(
@@ -361,8 +363,8 @@ def _cluster_obstacles(found: Found) -> Iterator[MachineFinding]:
             MOVE if is_too_old else adoption_ways.finish_upgrade(found.version),
         )
     if found.is_on("enable-v2") and minors.record_or_newest(minor_of(found.version)).has_api_v2:
-        # Turning enable-v2 off is not enough: etcd 3.6 panics at the v2 entries that stay in the
-        # WAL.
+        # Advise a new cluster, because turning enable-v2 off is not enough: etcd 3.6 panics at the
+        # v2 entries that stay in the WAL.
         yield MachineFinding(
             Coded("adopt-api-v2", "the API v2 is on (enable-v2), and with it etcd has no /readyz"),
             MOVE,
@@ -427,9 +429,10 @@ def mismatches(found: Found, wanted: Wanted) -> list[MachineFinding]:
 
 
 def _dependent_mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
-    """Yield a finding for each dependent unit that the adoption would stop or break.
+    """Yield a finding for each unit that depends on etcd's, and would stop or break.
 
-    If the unit's name or user changes, the adoption stops and starts etcd instead of restarting it.
+    If the name or the user of etcd's unit changes, the adoption stops and starts etcd instead of
+    restarting it. Such a stop also stops the units that have `BindsTo=`.
     """
     is_renamed = bool(wanted.cluster and Paths(wanted.cluster).unit != found.unit)
     stopped = select_running(found.dependents, BINDS_TO)
@@ -588,7 +591,8 @@ def _address_mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding
 def _listener_mismatches(found: Found, wanted: Wanted) -> Iterator[MachineFinding]:
     if wanted.listens is None:
         return
-    # `_address_mismatches` reports a port that differs.
+    # Skip listeners on a port that the adopted member would not use, because `_address_mismatches`
+    # already reports a port that differs.
     ports = {endpoint(url)[1] for url in wanted.listens}
     urls = [url for url in found.client.listens + found.peer.listens if endpoint(url)[1] in ports]
     if closing := find_closed_urls(urls, wanted.listens):

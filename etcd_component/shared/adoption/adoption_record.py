@@ -29,13 +29,13 @@ class NodeAdoption:
     - FINISHED: all members have switched, and all steps have run.
     """
     has_finished: bool = False
-    """Whether the stage was ever FINISHED.
+    """Whether `stage` has ever been FINISHED.
 
-    If a repair undoes an interrupted hand-back, the stage then returns to FINISHED instead of
-    SWITCHED.
+    A hand-back sets the stage to RETURNING. If the hand-back is interrupted and a repair undoes it,
+    this flag makes the stage go back to FINISHED instead of SWITCHED.
     """
     origin: str = "other"
-    """`pigsty`, `other`, or `ours` for a member that etcd-node installed for another stack."""
+    """Who installed the member: `pigsty`, `other`, or `ours` (etcd-node, for another stack)."""
     unit: str = ""
     """The former unit: the systemd unit that ran the member before the adoption."""
     was_enabled: bool = True
@@ -44,9 +44,13 @@ class NodeAdoption:
     program: str = ""
     """The path of the etcd binary that the former unit runs."""
     version: str = ""
-    """The release of the former etcd. This package's unit may run a later release."""
+    """The release of etcd that the former unit ran. This package's unit may run a later one."""
     cert_file: str = ""
-    """The former member's certificate on the client port. `key_file` and `ca_file` go with it."""
+    """The path of the certificate that the former unit served on the client port.
+
+    The other `_file` fields are the paths of its key and CA, and of the same files for the peer
+    port.
+    """
     key_file: str = ""
     ca_file: str = ""
     peer_cert_file: str = ""

@@ -46,7 +46,7 @@ class ClusterKeys:
     error: str = ""
     """Why `scopes` may be incomplete; empty if all keys were read."""
     needs_login: bool = False
-    """Whether the keys could be read with root's password, which would end `error`."""
+    """Whether `error` only says that etcd requires a login, so root's password would help."""
 
 
 @dataclass(frozen=True)
@@ -56,6 +56,6 @@ class Contents:
     stores: tuple[ClusterKeys, ...] = ()
     addresses: tuple[str, ...] = ()
     ports: tuple[int, ...] = ()
-    """The ports that a program listens on, an etcd advertises, or a cluster has claimed."""
+    """The ports in use: listened on, advertised by an etcd, or reserved for a cluster."""
     names: tuple[str, ...] = ()
     """The cluster names whose unit, configuration or proposed data directory exists."""

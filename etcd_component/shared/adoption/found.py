@@ -60,9 +60,9 @@ class Port:
     names: tuple[str, ...] = ()
     """The DNS names and IP addresses of the certificate."""
     is_for_clients: bool = True
-    """Whether the certificate may also be used to connect to another member."""
+    """Whether the certificate allows clientAuth, which a member needs to connect to another."""
     revoked: tuple[str, ...] = ()
-    """Serial numbers in lower-case hex, without leading zeros."""
+    """The serial numbers in the port's revocation list, in lower-case hex without leading zeros."""
     issuers: tuple[str, ...] = ()
     """The CA certificates in `ca_pem` whose subject is the issuer of `cert_pem`."""
 
@@ -82,7 +82,7 @@ class Access:
     password_file: str = ""
     """The file that root's password was read from; empty if it was given, or is unknown."""
     root_password: str = field(default="", repr=False)
-    """The accepted password; set only if the request has `reveal`."""
+    """Root's password if etcd accepted it and `InspectionRequest.reveal` is set; else empty."""
     is_listed: bool = False
     """Whether `users` and `roles` were read."""
     users: dict[str, tuple[str, ...]] = field(default_factory=dict)
@@ -124,11 +124,14 @@ class Found:
 
     pid: int
     unit: str = ""
-    """The service that runs it directly or through a shell; empty if there is none."""
+    """The systemd service that runs this etcd, directly or through a shell; empty if none does."""
     unit_file: str = ""
     drop_ins: tuple[str, ...] = ()
     program: str = ""
-    """The path that it was started from; /proc/PID/exe is the running program itself."""
+    """The path from which etcd was started.
+
+    That file may have been replaced since, whereas /proc/PID/exe is always the running binary.
+    """
     version: str = ""
     user: str = ""
     origin: str = OTHER
@@ -153,7 +156,7 @@ class Found:
     members: tuple[Member, ...] = ()
     cluster_version: str = ""
     database_size: int = 0
-    """In bytes, as the quota counts it."""
+    """The size of the database in bytes, as it counts against the quota."""
     unhealthy: str = ""
     """Why the member fails its health check; empty if it passes.
 
@@ -201,13 +204,13 @@ class WantedServices:
 
     exporter_port: int = 0
     targets: tuple[str, ...] = ()
-    """The names of the backup targets; empty without backups."""
+    """The names of the backup targets, the places that backups go to; empty without backups."""
     keep: dict[str, int] = field(default_factory=dict)
     """The retention counts, as in a node's backup settings."""
     encrypts: bool = False
     pigsty_paths: bool = False
     unpruned: tuple[str, ...] = ()
-    """The targets with `prune: false`."""
+    """The names of the backup targets with `prune: false`, in which no node deletes backups."""
     defragments: bool = False
 
 
@@ -226,14 +229,14 @@ class Wanted:
     """The peer URLs of all instances, including this one."""
     is_learner: bool | None = None
     quota: int | None = None
-    """In bytes."""
+    """The declared `etcd_quota` in bytes."""
     listens: tuple[str, ...] | None = None
-    """The URLs that it will listen on for clients, peers and metrics."""
+    """The URLs on which the adopted member will listen for clients, peers and metrics."""
     names: tuple[str, ...] | None = None
-    """The DNS names and IP addresses of its new certificate."""
+    """The DNS names and IP addresses in the member's new certificate."""
     keeps_certificate: bool = False
     ca_pem: str | None = None
-    """`etcd_ca_cert`; empty if that is not set."""
+    """The CA certificates that `etcd_ca_cert` declares, as PEM; empty if it is not set."""
     signer_pem: str | None = None
     """The CA that will sign the member's new certificate; empty if that CA is generated."""
     revoked: tuple[str, ...] | None = None
@@ -256,6 +259,7 @@ class Wanted:
 def oldest_version(members: Iterable[Found]) -> str:
     """Return the oldest release that any of the members runs.
 
-    An adoption starts from that release, because members with a later one can go back to it.
+    An adoption takes that release as the cluster's current version, because the members with a
+    later release can go back to it.
     """
     return min((found.version for found in members), key=numbers)

@@ -66,7 +66,8 @@ def is_overdue(newest: float, now: float, every: float) -> bool:
 def is_unverified(newest: float, now: float, verify_every: float) -> bool:
     """Return whether the last verification is too long ago; False if `verify_every` is 0.
 
-    See `is_overdue` for `newest`.
+    `newest` is the time of the newest verified backup (0 without any), or when the settings last
+    changed if that was later.
     """
     return bool(verify_every) and now - newest > 2 * verify_every + DAY
 

@@ -28,7 +28,8 @@ def advise_deletion(
     patterns = [f"{name}.*" for name in names]
     if not directory:
         return by_hand(Action.OTHER, f"delete the files {', '.join(patterns)} in {target}")
-    # With `sudo rm`, the login's shell could not expand the patterns.
+    # Wrap the command in `sh -c`, so that root's shell expands the patterns. With `sudo rm`, the
+    # user's own shell would have to expand them, and may not read the directory.
     script = f"cd {shlex.quote(directory)} && rm -f {' '.join(patterns)}"
     command = Command(f"sh -c {shlex.quote(script)}", instance)
     return Remedy("run {command} as root on that node", command=command)

@@ -37,9 +37,9 @@ class Manifest:
     cluster: str
     cluster_id: int
     member: str
-    """The instance that it was taken from."""
+    """The name of the instance from which the snapshot was taken."""
     taken: int
-    """Seconds since 1970."""
+    """When the snapshot was taken, in seconds since 1970."""
     revision: int
     keys: int
     """The number of key revisions, as `etcdutl snapshot status` counts them."""
@@ -52,7 +52,7 @@ class Manifest:
     version: str
     """The release of etcd that the member ran."""
     root_password_generation: int
-    """The generation (the number) of root's password in the snapshot.
+    """The generation of root's password in the snapshot, which counts the password's rotations.
 
     A restore replaces that password with the current one.
     """
@@ -61,7 +61,7 @@ class Manifest:
     stored_size: int = 0
     """Bytes of the file in the store."""
     members: tuple[str, ...] = ()
-    """The names of the cluster's members at that time."""
+    """The names of the cluster's members when the snapshot was taken."""
     before_restore: bool = False
     """Whether the backup was taken just before a restore replaced the data.
 

@@ -21,7 +21,10 @@ class AwsEndpoint(NamedTuple):
     server: str
     """The host name without the bucket."""
     private: str
-    """The labels of the host name that identify a VPC endpoint, which serves only one region."""
+    """The part of the host name that names a VPC endpoint; empty for a public endpoint.
+
+    A VPC endpoint serves only one region.
+    """
     service: str
     """The service with its variants, such as `s3-fips.dualstack`."""
     region: str

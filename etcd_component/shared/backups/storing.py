@@ -1,4 +1,4 @@
-"""Storing a backup in one target: upload, compare, prune."""
+"""Storing a backup in one target, a named place for backups: upload, compare, prune."""
 
 from __future__ import annotations
 
@@ -64,7 +64,8 @@ class Target:
         try:
             self.store.put(backup.snapshot, stored)
         except AlreadyThere:
-            # The existing file may be this snapshot, if the answer to its upload was lost.
+            # The existing file may be this very snapshot, if the answer to its upload was lost. So
+            # go on, and let the checksum below decide.
             was_there = True
         doing(f"reading the backup back from {self}")
         copy = self._get(backup.snapshot, work / f"{self.name}.copy")

@@ -27,7 +27,7 @@ class DiagnosedCause:
     member: str = ""
     """The instance whose machine has the cause; empty if no single machine has it."""
     explains: tuple[str, ...] = ()
-    """The members whose symptoms follow from it."""
+    """The names of the members whose symptoms this cause explains."""
     trouble: Trouble | None = None
     is_note: bool = False
     """Whether etcd works despite the cause. A note fails no preflight and explains no failure."""

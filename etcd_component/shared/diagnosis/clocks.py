@@ -19,7 +19,10 @@ CLOCK_SKEW = FindingType(
 )
 
 _TOLERATED = 5
-"""The seconds by which clocks may differ. The preflight refuses a clock further behind."""
+"""The seconds by which the clocks of two nodes may differ before a skew is reported.
+
+The preflight also refuses a clock that is further behind than this.
+"""
 _OF_THE_READER = Clock()
 """The clock of the machine that collects the readings. Its offset is 0 by definition."""
 

@@ -100,7 +100,7 @@ def find_failure(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
 def find_full_disk(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
     """Yield a cause for each disk without the space or the inodes for etcd's next log file."""
     if seen.data_disk.error:
-        return  # The free space of a disk with errors is unknown.
+        return  # Report nothing: a disk with errors has no reliable free space.
     state = seen.process.state
     is_running = state in {"active", ""}
     for disk in seen.disks:

@@ -32,23 +32,30 @@ class Trait(Flag):
 
     NONE = 0
     OUTAGE = auto()
-    """The finding says that a member does not serve, or why."""
+    """The finding reports that a member does not serve clients, or the reason for that."""
     SYMPTOM = auto()
     """The finding may be the effect of a fault of a machine or the network.
 
     If such a cause is found, the finding's advice refers to that cause.
     """
     DATA_LOSS = auto()
-    """The member has no usable data, so an unfinished update would fail there again."""
+    """The member has no usable data.
+
+    An unfinished update would fail again at that member, so the status advises this finding's fix
+    first.
+    """
     MAY_ADVISE_RESTORE = auto()
     """Without a quorum, the finding may advise a restore.
 
-    A disk that is not mounted must be mounted before such a restore.
+    If a voter's disk is not mounted then, the status advises mounting that disk first.
     """
     DISK_FAILURE = auto()
     """The member cannot write to its data disk."""
     INDEPENDENT_OF_DISK = auto()
-    """A failed or missing disk does not hide the finding, though it advises a repair or rejoin."""
+    """The finding is shown even if the member's disk has failed or is not mounted.
+
+    Such a disk hides other findings that advise a repair or a rejoin.
+    """
     FIXED_BY_RESTART = auto()
     """The finding's repair restarts a running member, so the rules for a restart apply."""
     PRINTED_ONCE = auto()
@@ -65,10 +72,11 @@ class Trait(Flag):
 
 
 class Condition(Flag):
-    """A state of a member or cluster that hides the findings which it explains.
+    """A state of a member or cluster in which the status hides some findings.
 
-    Their advice would mislead. A type lists its conditions in `hidden_by`. Only RESTORE also hides
-    findings about the cluster as a whole.
+    The state explains those findings, so their own advice would mislead. A type of finding lists in
+    `hidden_by` the conditions that hide it. Only RESTORE also hides findings about the cluster as a
+    whole.
     """
 
     NONE = 0
@@ -115,7 +123,10 @@ class Urgency(IntEnum):
     UNFINISHED = auto()
     OUTAGE = auto()
     OBSTACLE = auto()
-    """The rules in `operations.table` block the fix, and the advised steps only unblock it."""
+    """The finding's own fix is not allowed yet, so its advice is to remove what blocks the fix.
+
+    The rules for that are in `operations.table`.
+    """
     UNEXPLAINED_OUTAGE = auto()
     OTHER = auto()
     UNEXPLAINED = auto()
@@ -136,6 +147,9 @@ class FindingType:
     traits: Trait = Trait.NONE
     hidden_by: Condition = Condition.NONE
     needs: tuple[str, ...] = ()
-    """The finding is omitted if one of these parts of `agent.report.facts` is unknown."""
+    """The parts of a node's report (`agent.report.facts`) on which the finding relies.
+
+    The finding is omitted if one of these parts is unknown.
+    """
     urgency: Urgency = Urgency.UNEXPLAINED
     """The finding's minimum urgency. A known fix, an outage or a cause ranks it higher."""

@@ -50,7 +50,7 @@ class Link:
     address: str = ""
     """What `host` resolves to; of several addresses, the one where the connection got furthest."""
     detail: str = ""
-    """The TLS error."""
+    """The text of the TLS error if the handshake failed; else empty."""
     loses_large_packets: bool = False
     mtu: int = 0
     """With `loses_large_packets`, the size of the largest packet that arrived; 0 if unknown."""
@@ -79,7 +79,7 @@ class Network:
     is_listed: bool = False
     """Whether the probed ports come from etcd's member list.
 
-    If not, a refused connection may only mean that the member has not started yet.
+    If they do not, a refused connection may only mean that the probed member has not started yet.
     """
     is_isolated: bool = False
     """Whether the node reaches no other peer port, and its etcd has no leader."""

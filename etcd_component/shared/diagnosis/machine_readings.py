@@ -18,7 +18,7 @@ class DataDisk:
     error: str = ""
     """The error with which a listing of the directory failed."""
     silence: float = 0
-    """The seconds for which a listing has had no answer; 0 if it had one."""
+    """For how many seconds a listing of the directory has hung; 0 if the listing returned."""
 
 
 @dataclass(frozen=True)
@@ -57,7 +57,7 @@ class EtcdProcess:
     open_files: int = 0
     file_limit: int = 0
     memory: int = 0
-    """In bytes, without the cache of files, which the kernel can take back."""
+    """The memory in use in bytes, without the page cache, which the kernel can reclaim."""
     memory_limit: int = 0
 
 

@@ -86,7 +86,9 @@ def _faults(networks: Mapping[str, Network]) -> Iterator[tuple[Fault, _Kind]]:
             other = networks.get(link.name)
             other = other if other and other.host else None
             if other and (link.host != other.host or link.port not in other.ports):
-                continue  # The member is moving, or changing its port.
+                # Skip a link to an address or port that the member itself does not report: the
+                # member is moving, or changing its port.
+                continue
             if kind := _classify_link(link, network, other):
                 yield Fault(name, link, other.addresses if other else ()), kind
 
@@ -99,13 +101,15 @@ def _classify_link(link: Link, own: Network, other: Network | None) -> _Kind | N
     """
     is_expected = other or own.is_preflight or link.name in own.connected
     if link.outcome == links.UNRESOLVED and not is_expected:
-        return causes.silent_machine  # The machine may be gone with its DNS name.
-    # Lost large packets prove nothing on a refused link: without a listener no segment size is
-    # agreed, so TCP may never send such packets.
+        # Do not blame the DNS: the machine may be gone, and its DNS name with it.
+        return causes.silent_machine
+    # Ignore lost large packets on a refused link, except in a preflight. Without a listener no TCP
+    # segment size is agreed, so real connections may never send such large packets.
     if (link.outcome != links.REFUSED or own.is_preflight) and (kind := _classify_alone(link)):
         return kind
     kind = _classify_failure(link, own, other)
-    # A name may have another address inside a NAT, which matters only if the link fails.
+    # A name may rightly resolve to another address behind a NAT, so blame the name only if the link
+    # also fails.
     is_elsewhere = other and other.addresses and link.address not in other.addresses
     return causes.wrong_name if kind and is_elsewhere else kind
 
@@ -137,8 +141,8 @@ def _classify_failure(link: Link, own: Network, other: Network | None) -> _Kind 
         has_clients = own.is_listed and link.is_peer_port and links.OPEN in both_ports
         listens = link.port in other.serving if other else has_clients
         return causes.closed_port if listens else None
-    # etcd resolves the names in a caller's certificate, so it rejects peers while it has no DNS. A
-    # TLS failure at such a member is only a symptom.
+    # etcd resolves the names in a caller's certificate, so it rejects its peers while it has no
+    # DNS. So report no TLS failure at such a member: the name server is the cause.
     lacks_dns = other and any(each.outcome == links.NO_NAME_SERVER for each in other.links)
     if link.outcome == links.TLS_FAILED and not lacks_dns:
         return causes.tls_failure if other is None or link.port in other.serving else None

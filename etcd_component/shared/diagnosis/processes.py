@@ -106,7 +106,8 @@ def find_memory_exhaustion(name: str, seen: Readings) -> Iterator[DiagnosedCause
 def find_exit_cause(name: str, seen: Readings) -> Iterator[DiagnosedCause]:
     """Yield a cause if systemd has given up on etcd, or a note if etcd was recently killed."""
     ending = seen.ending
-    # If etcd logged a fatal error, a reset of the start limit would only let it fail again.
+    # Report the start limit only if etcd logged no fatal error. After such an error, resetting the
+    # limit would only let etcd fail again.
     if ending.hit_start_limit and not ending.last_words:
         problem = "systemd has given up at the start limit of etcd's unit"
         remedy = Remedy(

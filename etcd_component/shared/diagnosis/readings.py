@@ -22,7 +22,7 @@ class Unknown:
 
     probe: str
     reason: str
-    """Such as "no answer within 4 s"."""
+    """Why the probe has no result, such as "no answer within 4 s"."""
     timed_out: bool = False
 
 

@@ -27,8 +27,8 @@ def objection(name: str, found: Sequence[Link], voters: int, *, is_recovery: boo
       port before it listens there.
     - A TLS failure does not count, because the restart may load the right CA.
     """
-    # Lost large packets prove nothing on a refused link: without a listener no segment size is
-    # agreed, so TCP may never send such packets.
+    # Ignore lost large packets on a refused link. Without a listener no TCP segment size is agreed,
+    # so real connections may never send such large packets.
     tried = [each for each in found if each.outcome != links.REFUSED]
     blocked = [each for each in tried if each.outcome in links.BLOCKED or each.loses_large_packets]
     refused = [each for each in found if each.outcome == links.REFUSED and each.name != name]

@@ -35,7 +35,7 @@ class Rejection:
     client: str
     """The client's IP address for a handshake, and the user's name for the other kinds."""
     detail: str = ""
-    """The reason as a clause for a handshake, and the key for a denied permission."""
+    """For a handshake, the reason as a clause; for a denied permission, the etcd key."""
     count: int = 1
     age: float = 0.0
     """Seconds since the last rejection."""

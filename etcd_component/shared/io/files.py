@@ -1,6 +1,8 @@
-"""Reading and changing files. Changes are atomic, and on the disk when a function returns.
+"""Reading and changing files.
 
-A power failure therefore cannot reorder changes, even across file systems.
+`atomic_write`, `replace_link` and `move` are atomic. They and the functions that create directories
+or delete files flush the change to disk before they return, so a power failure cannot reorder such
+changes, even across file systems.
 """
 
 from __future__ import annotations
@@ -220,7 +222,7 @@ def replacing_among_others(path: Path) -> Iterator[int]:
 
 def discard_abandoned_replacements(path: Path) -> None:
     """Delete the directories that killed runs of `replacing_among_others` have left."""
-    # Up to release 0.7, their names had no process ID.
+    # The process ID in the name is optional, because releases up to 0.7 did not write one.
     for left in list_matching(path.parent, rf"{re.escape(path.name)}\.(\d+\.)?[a-z0-9_]{{8}}"):
         writer = left.stem.removeprefix(path.name).lstrip(".")
         if writer and Path("/proc", writer).exists():
@@ -271,7 +273,8 @@ def synchronize(*paths: Path) -> None:
     """
     for path in paths:
         try:
-            # Another user may have put a pipe there, which would block without O_NONBLOCK.
+            # Open with O_NONBLOCK: another user may have put a named pipe at the path, which would
+            # block the call.
             descriptor = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
         except (FileNotFoundError, PermissionError):
             continue
@@ -391,7 +394,7 @@ def chown_tree(directory: Path, user: int, group: int) -> None:
     os.chown(directory, user, group, follow_symlinks=False)
     for _, folders, names, descriptor in os.fwalk(directory):
         for name in (*folders, *names):
-            # A running member may delete files at the same time.
+            # Ignore a missing file, because a running member may delete files at the same time.
             with contextlib.suppress(FileNotFoundError):
                 status = os.stat(name, dir_fd=descriptor, follow_symlinks=False)
                 if (status.st_uid, status.st_gid) != (user, group):

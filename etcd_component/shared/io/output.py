@@ -24,7 +24,8 @@ WARNING = "warning: "
 ANNOTATION = 'result v1: {"warning": '
 """The prefix of a line that describes the next warning: its urgency, and the members down.
 
-The line starts like a step's result, so older releases hide it from the user too.
+Older releases do not know this line. It starts like a step's result, so they hide it from the user
+as they hide results.
 """
 PROGRESS = " ..."
 """The suffix of a line that matters only while its step runs, or if the step fails."""
@@ -36,7 +37,7 @@ Pulumi keeps no output of a deletion, so the warnings would otherwise be lost.
 _LINE = 4000
 """The maximum length of a line; Pulumi's provider hangs at a line of 64 KiB."""
 _LINES = 400
-"""The maximum number of lines of a run, and of its warnings."""
+"""The maximum number of lines that a run prints. Warnings have a separate limit of this size."""
 
 
 class Refusal(Exception):
@@ -86,7 +87,8 @@ def render_for_reader(text: str) -> str:
 
     Printing does this by itself, so call it only for a message that is stored or truncated.
     """
-    if _State.terms != "arguments":  # A literal, because most runs need not import `Terms`.
+    # Compare with a literal instead of `Terms`, so that most runs need not import that module.
+    if _State.terms != "arguments":
         return text
     return texts.render(text, terms.Terms.ARGUMENTS)
 

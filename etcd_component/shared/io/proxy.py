@@ -109,7 +109,7 @@ class Proxy:
 
         The proxy's own text is left out, because it may quote the request's headers with the login.
         """
-        # Tinyproxy answers a wrong password with 401.
+        # Treat 401 like 407, because Tinyproxy answers a wrong password with 401.
         if status in {http.client.PROXY_AUTHENTICATION_REQUIRED, http.client.UNAUTHORIZED}:
             problem = "rejects the login" if self.login else "requires a login"
             fix = "set a user and a password that it accepts by Basic authentication"

@@ -29,7 +29,8 @@ def lacks_inodes(path: Path) -> bool:
             status = os.statvfs(each)
         except OSError:
             continue
-        # A file system without a limit, such as btrfs, reports no inodes at all.
+        # A file system without a limit on inodes, such as btrfs, reports a total of 0. Do not take
+        # it for exhausted.
         return status.f_files > 0 and status.f_favail < _FEWEST_INODES
     return False
 

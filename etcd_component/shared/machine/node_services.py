@@ -52,7 +52,7 @@ class NodeService:
     """
 
     name: str
-    """The service's name in a node's facts, in `--prune`, and at the end of its step's name."""
+    """The service's name in a node's report, in `--prune`, and at the end of its step's name."""
     command: str
     """The command of the agent that installs it, and removes it with `--remove`."""
     help: str
@@ -60,23 +60,26 @@ class NodeService:
     module: str
     """Its module below `etcd_component.agent`."""
     moment: Moment | None
-    """When its step runs; None if a module of `resources/steps` registers the step itself."""
+    """When the service's step runs in an update.
+
+    None if a module of `resources/steps` registers the step, and so decides when it runs.
+    """
     needs_data_disk: bool
     """Whether its command is refused while the disk of the data is missing."""
     words: str
-    """The service's name in a finding."""
+    """The words for the service in a finding of `etcd-cluster status`."""
     announcement: Announcement | None
     """What a preview says about a change of the service.
 
     None if the preview has its own wording for this service, or does not mention it.
     """
     removed: str
-    """The last line of `--remove`, with the fields `cluster` and `name`."""
+    """The message that `--remove` prints last, as a template with `{cluster}` and `{name}`."""
     kept: str
-    """The last line of `--remove` if the service stays because an adoption has not finished.
+    """The message that `--remove` prints last if it leaves the service installed.
 
-    The stack that the member is adopted from still needs the service then. Empty for a service that
-    is never kept.
+    That happens during an unfinished adoption from another stack, because that stack still needs
+    the service. Empty for a service that is always removed.
     """
     units: tuple[str, ...] = ()
     """The suffixes of the systemd units that the service may have.
@@ -84,7 +87,10 @@ class NodeService:
     A unit with such a name may belong to another program, so `module` checks who wrote it.
     """
     without: str = ""
-    """The advice to turn the service off, given if another program's unit has a name it needs."""
+    """The advice on turning the service off.
+
+    It is given if another program's systemd unit already has a name that the service needs.
+    """
     options: str = "RemovableOptions"
     """The class of the command's options in `agent.runtime.options`."""
     limit: int = 120
@@ -116,7 +122,7 @@ BACKUP = NodeService(
     kept="{cluster}: backups go on, since the adoption has not finished",
     units=(".service", ".timer"),
     without=Text("turn {etcd_backup} off"),
-    limit=900,  # It may install age.
+    limit=900,  # The command may have to install age, which takes long.
 )
 DEFRAG = NodeService(
     name="defrag",

@@ -11,11 +11,11 @@ from etcd_component.shared.io.output import refuse
 
 CONFIGURATIONS = Path("/etc/etcd")
 FORMER_ETC_OWNER = Path("/etc/.etcd-node-former-owner")
-"""A note of who owned /etc/etcd before an adoption.
+"""The file that notes who owned /etc/etcd before an adoption.
 
-The adoption's record stores the owner too, but the record is inside /etc/etcd, and may exist only
-while root owns that directory. This file keeps the owner before the record is written, and after
-the record is deleted.
+The adoption's record has the owner too. But that record is inside /etc/etcd, so it is written only
+after root has taken over the directory, and deleted before the directory is given back. This file
+keeps the owner during both gaps.
 """
 SOFTWARE = Path("/opt/etcd")
 VERSIONS = SOFTWARE / "versions"
@@ -99,7 +99,7 @@ class Paths:
     claim = _Kept("claim")
     """The file that names the instance and its stack, so that no other stack changes the node."""
     made_parent = _Kept("found-parent")
-    """The nearest parent of the data directory that existed before the installation."""
+    """The file that names the data directory's nearest parent that existed before installation."""
     own_data = _Kept("own-data")
     """The names of the directories that the agent has made in the data directory; one a line."""
     backup_settings = _Kept("backup.json")
@@ -114,7 +114,7 @@ class Paths:
     """The new unit of a member that is being adopted, until it replaces the other tool's unit."""
 
     first_owner = _OfMember("owner")
-    """The owner file of release 0.1.
+    """The file in which release 0.1 recorded the ID of the stack that owns the node.
 
     Once the node is converted to a later release, the file holds a text that release 0.1 takes for
     another stack's ID. Release 0.1 then leaves the machine alone.
@@ -126,7 +126,7 @@ class Paths:
     known_peers = _OfMember("peers")
     """The other members when this one was last ready, as lines `name=peer-url`."""
     left = _OfMember("left")
-    """Exists if the member has left; contains the peers it knew."""
+    """Exists once the member has left its cluster, and lists the other members that it knew."""
     rejoined = _OfMember("rejoin")
     """The value of etcd_rejoin at the last completed rejoin."""
     rejoin_begun = _OfMember("rejoin-begun")
@@ -138,36 +138,39 @@ class Paths:
     restore_prepared = _OfMember("restore-prepared")
     """A description of the restored data that the next step of a restore switches to."""
     restore_request = _OfMember("restore-request")
-    """The number of the last restore that was prepared here, and a digest of its `from`."""
+    """The number of the last restore prepared here, and a digest of its source (`from`)."""
     restore_stopped = _OfMember("restore-stopped")
     """Exists while the member must stay stopped, because a restore replaces its cluster."""
     fenced = _OfMember("fenced")
-    """Exists once the member is known to have missed a restore, and so must stay stopped."""
+    """Exists once the member is known to have missed a restore of its cluster.
+
+    The member's data is then outdated, so the member must stay stopped (it is *fenced*).
+    """
     members_seen = _OfMember("members-seen")
     """The member list when etcd last ran, and the members that have missed a restore."""
     left_behind = _OfMember("left-behind")
     """The members that have missed a restore according to the stack, as `name=peer-url` lines."""
     former_stack = _OfMember("former-stack")
-    """Copies of the files of the stack that the member is being adopted from, such as `claim`."""
+    """Copies of the previous stack's files, such as `claim`, during an adoption from that stack."""
     superseded = _OfMember("superseded")
     """The IDs of the stacks that the member was adopted from."""
     any_peer_name = _OfMember("any-peer-name")
     """While this file exists, etcd does not check the names in its peers' certificates.
 
-    It exists from an adoption until the rollout, because other members may still have their former
-    certificates.
+    The file exists from an adoption until the following rolling restart, because other members may
+    still have the certificates from before the adoption.
     """
     hidden = _OfMember("hidden")
-    """While this file exists, a learner hides its client URL from Patroni.
+    """While this file exists, a learner advertises its client URL in a form that Patroni skips.
 
-    That holds even if its settings have the real URL.
+    The file takes effect even if `settings` has the real URL.
     """
     former_peer_url = _OfMember("former-peer-url")
     """The previous peer URL, while a change of the peer port is in progress."""
     new_endpoint = _OfMember("new-endpoint")
     """Created empty when the client URL changes, and filled once the member serves the new URL."""
     moved_from = _OfMember("moved-from")
-    """The former address, until the cluster knows the member at its new one."""
+    """The member's previous address, until the member list has its new address."""
     moved_peers = _OfMember("moved-peers")
     """During a move, the new peer URLs of all moved members, as `name=peer-url,...`."""
     desired_access = _OfMember("declared")
@@ -181,7 +184,7 @@ class Paths:
     configuration = _OfMember("etcd.yaml")
     """The configuration file that etcd reads."""
     former_configuration = _OfMember("etcd.yaml.before")
-    """etcd's configuration before a version change in progress, headed by its version."""
+    """During a version change, the previous version of etcd, followed by its configuration."""
     identity = _OfMember("identity")
     """The IDs of the member and the cluster that wrote the data."""
 
@@ -225,7 +228,7 @@ class Paths:
 
     @property
     def backup_trial(self) -> Path:
-        """The directory with the settings of targets that are being tried."""
+        """The temporary directory for the settings of backup targets while they are tested."""
         return RUN / f"{self.cluster}.backup-trial"
 
     @property

@@ -28,7 +28,11 @@ class DataHistory:
     revision: int | None = None
     compacted: int | None = None
     checksum: int | None = None
-    """The checksum of all changes from `compacted` up to the suspected member's revision."""
+    """The checksum of all changes from `compacted` up to one revision.
+
+    For both members of a comparison, that is the revision of the member which is suspected of
+    holding writes that the others lost.
+    """
 
 
 def find_overwritten_index(

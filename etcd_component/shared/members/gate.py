@@ -41,7 +41,7 @@ class View:
     reference: ObservedMember
     """The member that was asked about the cluster, usually the one to restart.
 
-    Its `error` says why a value is unknown.
+    If `others` or `alarms` is None, this member's `error` says why.
     """
     own: ObservedMember | None = None
     """The member to restart; None if it is not in the cluster."""
@@ -91,19 +91,26 @@ class Pass:
 
     own: Member
     leads: bool
-    """Whether it is the leader and must transfer the leadership first."""
+    """Whether the member is the leader, and so must transfer the leadership before it stops."""
     successor: Member | None
-    """The member that takes over the leadership; None in a cluster of one voter."""
+    """The voter that takes over the leadership; None if there is no other healthy voter."""
     abandoned: tuple[Member, ...] = ()
     """Learners that never started, which the node should remove."""
     unhealthy_learners: tuple[str, ...] = ()
     """The problems of other learners."""
     absent_voters: tuple[str, ...] = ()
-    """The problems of unhealthy voters, if the restart may go on without them as a recovery."""
+    """The problems of the other voters that are unhealthy.
+
+    Only a recovery, such as raising the quota, may go on despite such voters.
+    """
     healthy_voters: tuple[Member, ...] = field(default=(), compare=False)
     """The other voters that have no problem."""
     candidates: tuple[Member, ...] = field(default=(), compare=False)
-    """The other healthy voters in `etcd_leader_zone`, or in all zones if that zone has none."""
+    """The voters that may take over the leadership.
+
+    They are the other healthy voters in `etcd_leader_zone`, or all other healthy voters if that
+    zone is not set or has none.
+    """
 
 
 @dataclass(frozen=True)
@@ -288,8 +295,8 @@ def _fault(member: ObservedMember, reference: ObservedMember) -> str:
             url=member.listed.peer_url,
         )
     if member.error:
-        # A learner cannot authenticate clients, so its status is unavailable while new token keys
-        # are rolled out.
+        # A learner cannot log clients in, so it rejects our token while new token keys are rolled
+        # out. Trust its health check then, although its status is unavailable.
         if not member.is_voter and member.token_refused and member.healthy:
             return ""
         return codes.Coded(
@@ -307,9 +314,8 @@ def _fault(member: ObservedMember, reference: ObservedMember) -> str:
 
 
 def _find_deviation(member: ObservedMember, reference: ObservedMember) -> str:
-    # Compare the cluster IDs only if both are known. A node knows the IDs of each member that
-    # answers, but a preview knows no leader's ID, and the cluster's ID only from the nodes that it
-    # has inspected.
+    # Compare the cluster IDs only if both are known. A node learns the cluster ID of each member
+    # that answers, but a preview learns it only from the nodes that it has inspected.
     if member.cluster_id and reference.cluster_id and member.cluster_id != reference.cluster_id:
         return codes.Coded(
             "member-in-another-cluster", "{name} is in another cluster", name=member.name
@@ -318,7 +324,7 @@ def _find_deviation(member: ObservedMember, reference: ObservedMember) -> str:
         return codes.Coded(
             "member-follows-another-leader", "{name} follows another leader", name=member.name
         )
-    # NOSPACE concerns the whole cluster, so it is not this member's fault.
+    # Ignore NOSPACE, which concerns the whole cluster and is not this member's fault.
     errors = [error for error in member.complaints if not _is_nospace(error)]
     if errors:
         return codes.Coded(

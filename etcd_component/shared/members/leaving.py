@@ -29,7 +29,7 @@ class LeaveObservation:
     """One line for each known member with its current state."""
     has_joined: bool
     answers: bool
-    """Whether its own peer port returned the member list."""
+    """Whether the leaving member's own peer port returned the member list."""
     peers_noted: bool
     """Whether `peers_file`, the node's list of the other members, exists."""
     peers_file: str

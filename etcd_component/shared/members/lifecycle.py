@@ -8,7 +8,7 @@ JOINED = "joined"
 LOST = "lost"
 """An instance that was a member of its cluster, but whose data is gone."""
 REMOVED = "removed"
-"""Its cluster has removed it."""
+"""An instance whose member was removed from its cluster."""
 
 
 def stage(*, has_membership: bool, holds_member: bool, has_joined: bool) -> str:

@@ -29,7 +29,7 @@ class StartObstacle:
     kind: str
     evidence: str
     cure: str = ""
-    """For the kind MACHINE, what to do on the node."""
+    """What the administrator has to do on the node if `kind` is MACHINE; else empty."""
 
     @property
     def is_of_data(self) -> bool:

@@ -202,7 +202,8 @@ def objection(change: VersionChange) -> MachineFinding | None:
             ),
             _advise_intermediate_release("a release of one of these", nearest),
         )
-    # An incomplete change must be finished or reverted, even if a learner is broken.
+    # Let a broken learner block only the start of a change. A change that has begun must remain
+    # possible to finish or revert.
     if survey.broken_learners and not change.has_begun:
         broken = " ".join(survey.broken_learners)
         return MachineFinding(
@@ -253,7 +254,8 @@ def data_fault(survey: Survey, desired: str) -> str:
                 name=member.name,
                 cluster_version=member.cluster_version,
             )
-        # 3.5 does not report its storage version, and 3.6 does not report one for data of 3.5.
+        # Accept a missing storage version: 3.5 reports none, and 3.6 reports none for data in the
+        # format of 3.5.
         if member.storage_version and not member.storage_version.startswith(f"{desired}."):
             return Coded(
                 "storage-version-not-lowered",

@@ -36,13 +36,13 @@ class ObservedMember:
     is_silent: bool = False
     """Whether it accepts connections without answering, as while it defragments at its start."""
     is_unresolved: bool = False
-    """Whether the status could not resolve the name of its host."""
+    """Whether `etcd-cluster status` could not resolve the member's host name."""
     token_refused: bool = False
-    """Whether it answered but rejected the token."""
+    """Whether the member answered, but rejected the observer's login token."""
     reached: bool = False
-    """Whether the status found a TLS server at its port."""
+    """Whether `etcd-cluster status` found a TLS server at the member's port."""
     via_node: bool = False
-    """Whether the status queried it through its node over SSH."""
+    """Whether `etcd-cluster status` queried the member over SSH, from the member's own node."""
     certificate: bytes = b""
     """The served certificate, DER."""
     expires: float = 0
@@ -59,7 +59,7 @@ class ObservedMember:
     cluster_version: str = ""
     storage_version: str = ""
 
-    # From `/metrics` or from its status.
+    # From `/metrics` or from the member's answer to `maintenance/status`.
     is_leader: bool = False
     has_leader: bool = False
     index: int = 0
@@ -73,7 +73,10 @@ class ObservedMember:
     is_learner: bool = False
     """Whether it reports itself as a learner. Use this if the member list is unavailable."""
     in_use: int = 0
-    """The size in use. It may be too high after a compaction: etcd updates it with later writes."""
+    """The bytes of the database file that hold data.
+
+    The value may be too high after a compaction, because etcd updates it only with later writes.
+    """
     quota: int = 0
     revision: int = 0
     compacted: int = 0
@@ -83,7 +86,7 @@ class ObservedMember:
     started: float = 0
     """When its process started, by its own clock."""
 
-    # From its status, which needs a login.
+    # From `maintenance/status`, which needs a login.
     cluster_id: int = 0
     leader_id: int = 0
     complaints: tuple[str, ...] = ()

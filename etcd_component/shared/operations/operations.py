@@ -36,10 +36,10 @@ class Operation(Enum):
     PATCH_RELEASE = "patch-release"
     """A change to another release of the same minor version.
 
-    If interrupted, it counts as RESTART.
+    A half-done change of this kind is reported as RESTART.
     """
     CERT_LOGINS = "cert-logins"
-    """The update turns on logins by certificate. If interrupted, it counts as RESTART."""
+    """An update that turns on logins by certificate. If half done, it is reported as RESTART."""
     RAISE_QUOTA = "raise-quota"
     REMOVE_LOST = "remove-lost"
     REPAIR = "repair"
@@ -49,14 +49,14 @@ class Operation(Enum):
     """`pulumi up` after undoing the edit that began the operation under way."""
 
     CLAIM = "claim"
-    """An instance's first step on its machine: the preflight, and reserving it for the stack."""
+    """An instance's first step, which runs the preflight and reserves the machine for the stack."""
     PORT_CHANGE = "port-change"
     """A change of the peer port."""
     REMOVE_ACCESS = "remove-access"
     ACCESS_CHANGE = "access-change"
     """The update changes any user, role or password."""
     VERSION_CHANGE = "version-change"
-    """The update installs any other release, and so takes a backup first."""
+    """An update that installs another release of etcd, patch or minor. It takes a backup first."""
     REPLACE_CA = "replace-ca"
     """The update renews or replaces a CA that has expired."""
     END_CERT_LOGINS = "end-cert-logins"
@@ -151,7 +151,7 @@ class Trouble(Enum):
     VOTER_AWAY = "voter-away"
     """A voter is down or unhealthy."""
     NO_SPARE_VOTER = "no-spare-voter"
-    """A voter is away, and the cluster would have no quorum if one more stopped."""
+    """A voter is down or unhealthy, and the cluster would have no quorum if one more stopped."""
     NO_QUORUM = "no-quorum"
     NOSPACE_HISTORY = "nospace-history"
     """The alarm NOSPACE is raised.

@@ -50,19 +50,25 @@ class TableRow:
     """
     outcome: Outcome = Outcome.FINISH_FIRST
     reason: str = ""
-    """The situation in words, to follow "while". For BEGINNING, `table` supplies the words."""
+    """The situation in words, which a refusal prints after "while".
+
+    A row with the stage BEGINNING needs no reason, because `table` builds one.
+    """
     ways: tuple[Remedy, ...] = ()
     """Alternative remedies. A decision names only those that no other row refuses."""
     stages: tuple[OperationStage, ...] = (OperationStage.PRESENT,)
     unless: tuple[Operation, ...] = ()
     """Operations that fix the trouble. The row does not apply to an update that includes one."""
     not_advised: tuple[Operation, ...] = ()
-    """Operations that would fail by themselves in this situation.
+    """Operations that no check refuses because of this row, but that would fail in its situation.
 
     They are listed only so that no remedy advises them.
     """
     clause: str = ""
-    """The words after "cannot ..." in a refusal; if empty, "while" and `reason` are used."""
+    """The words that end a refusal such as "etcd-5 cannot join ...".
+
+    If empty, the refusal ends with "while" and `reason`.
+    """
     note: str = ""
     """Words to append to the remedy that `table` builds for the stage BEGINNING."""
 

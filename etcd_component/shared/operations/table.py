@@ -47,13 +47,16 @@ class OperationDecision:
 
     outcome: Outcome = Outcome.GO_ON
     reason: str = ""
-    """For a refusal, the situation in words, to follow "while"."""
+    """For a refusal, the situation in words, which is printed after "while"."""
     ways: tuple[Remedy, ...] = ()
     """For a refusal, the alternative remedies."""
     rule: str = ""
     """The name of the row that has decided."""
     clause: str = ""
-    """The words after "cannot ..." in a refusal; if empty, "while" and `reason` are used."""
+    """The words that end a refusal such as "etcd-5 cannot join ...".
+
+    If empty, the refusal ends with "while" and `reason`.
+    """
 
     @property
     def remedy(self) -> Remedy:
@@ -149,7 +152,8 @@ def _find_row(
 ) -> TableRow | None:
     """Return the first row that applies, or None.
 
-    An update without an edit requests all operations under way that an update can finish.
+    CONTINUE, an update without an edit, counts as a request for each half-done operation that an
+    update can finish.
     """
     operations = {asked}
     if asked is Operation.CONTINUE:
@@ -164,8 +168,8 @@ def _find_row(
         )
         if not (is_late or OperationStage.PRESENT in row.stages):
             continue
-        # An operation that is under way never waits for another one that is under way. Otherwise
-        # each could wait for the other for ever.
+        # If the row is only about half-done operations, do not apply it to an operation that is
+        # half done itself. Otherwise two such operations could wait for each other for ever.
         is_about_operations = situation.under_way.issuperset(row.when)
         named = operations - situation.under_way if is_about_operations else operations
         if named.intersection(row.operations) and not any(

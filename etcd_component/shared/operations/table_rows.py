@@ -115,8 +115,8 @@ _TROUBLES = (
         "the members belong to a stack whose state is lost",
         (_ADOPT,),
     ),
-    # A change of the version begins with a backup. That backup would run before the members get the
-    # new CA, and so fail.
+    # Refuse a version change until the CA is replaced. The change begins with a backup, which would
+    # run before the members get the new CA, and so fail.
     TableRow(
         "version-with-expired-ca",
         (Trouble.EXPIRED_CA,),
@@ -210,7 +210,8 @@ _TROUBLES = (
         "the alarm NOSPACE is raised in another tool's cluster, which no state has yet",
         (_MAKE_ROOM_FIRST,),
     ),
-    # This package's own fixes also need the agent on every node, and a hand-back removes the agent.
+    # The remedy uses etcdctl here too: this package's fixes for NOSPACE need the agent on every
+    # node, and a hand-back removes the agent.
     TableRow(
         "nospace-during-hand-back",
         (Op.HAND_BACK, Trouble.NOSPACE_HISTORY),
@@ -274,7 +275,8 @@ _UNDER_WAY = (
         (remedy.REPEAT_LATER,),
         stages=(OperationStage.IRREVERSIBLE,),
     ),
-    # The other members have yet to join the restored member, for which they need its minor version.
+    # The other members have yet to join the restored member, and need its minor version for that.
+    # So the version must not change until the restore has finished.
     TableRow(
         "version-during-restore",
         (Op.RESTORE,),
@@ -284,7 +286,8 @@ _UNDER_WAY = (
         (remedy.REPEAT_LATER,),
         stages=(OperationStage.IRREVERSIBLE,),
     ),
-    # Reverting the edit would delete the only record of root's new password.
+    # Refuse to revert a password change that etcd may have applied, because that would delete the
+    # only record of root's new password.
     TableRow(
         "revert-of-new-password",
         (Op.PASSWORD_ROTATION,),
@@ -319,7 +322,8 @@ _UNDER_WAY = (
         ),
     ),
     # A member is removed at the end of an update, with the root password that the state recorded
-    # earlier. A new password would make that login fail.
+    # earlier. A new password would make that login fail, so each of the two operations waits for
+    # the other to finish.
     TableRow(
         "password-during-removal",
         (Op.SHRINK,),
@@ -337,8 +341,9 @@ _UNDER_WAY = (
         "the password change has not finished",
         (remedy.REPEAT_LATER,),
     ),
-    # During the rotation a member may still trust a CA that puts a common name into every
-    # certificate. Each of those certificates would then be a login.
+    # Logins by certificate wait for the end of a CA rotation. Until then a member may still trust a
+    # CA that puts a common name into every certificate, and each of those certificates would be a
+    # login.
     TableRow(
         "logins-during-ca-rotation",
         (Op.CA_ROTATION,),
@@ -356,8 +361,8 @@ _UNDER_WAY = (
         "the restore has not finished",
         (_FINISH,),
     ),
-    # The restart for the defragmentation would also apply the pending change of the unfinished
-    # operation.
+    # The next three rows refuse a defragmentation by a restart, because that restart would also
+    # apply the pending change of the unfinished operation.
     TableRow(
         "defrag-during-move",
         (Op.MOVE,),
@@ -385,8 +390,8 @@ _UNDER_WAY = (
         (_FINISH_WITH_ROOM,),
         clause="before it is adopted",
     ),
-    # During a move, a member reaches its peers through the agent's relay. The former unit does not
-    # run that relay.
+    # During a move to new addresses, a member reaches its peers through a relay that the agent
+    # runs. The former tool's unit does not run that relay, so a hand-back waits for the move.
     TableRow(
         "hand-back-during-move",
         (Op.MOVE,),
@@ -397,8 +402,9 @@ _UNDER_WAY = (
     ),
     TableRow("undo-upgrade", (Op.UPGRADE,), (Op.DOWNGRADE,), Outcome.TAKE_BACK),
     TableRow("undo-downgrade", (Op.DOWNGRADE,), (Op.UPGRADE,), Outcome.TAKE_BACK),
-    # A new member must run the same minor version as all voters. A restore is exempt, because all
-    # members join the restored cluster with the declared version.
+    # A new member must run the same minor version as all voters, so a join waits for the version
+    # change. A restore is exempt, because all members join the restored cluster with the declared
+    # version.
     TableRow(
         "join-during-upgrade",
         (Op.UPGRADE,),
@@ -419,8 +425,8 @@ _UNDER_WAY = (
         stages=_HALF_DONE_OR_BEGINNING,
         unless=(Op.RESTORE,),
     ),
-    # A joining member is a learner at first, and the minor version must not change while the
-    # cluster has a learner.
+    # A version change waits for a join: a joining member is a learner at first, and the minor
+    # version must not change while the cluster has a learner.
     TableRow(
         "version-during-join",
         (Op.GROW,),
@@ -466,8 +472,9 @@ _UNDER_WAY = (
         clause="in an update that takes back an unfinished destroy, which has deleted the steps"
         " that remove them",
     ),
-    # Pulumi deletes with the scripts in its state, and a state that was converted from release 0.1
-    # has none yet.
+    # Pulumi deletes a resource with the script that its state has recorded. A state that was
+    # converted from release 0.1 has no such scripts yet, so removals wait until an update has
+    # recorded them.
     TableRow(
         "removal-during-migration",
         (Op.MIGRATION,),
@@ -536,8 +543,8 @@ _IN_ONE_UPDATE = (
         (Op.PATCH_RELEASE, *_MINOR),
         stages=(OperationStage.BEGINNING,),
     ),
-    # A member leaves at the end of the update, so it would serve the data from before the restore
-    # until then.
+    # Refuse a removal in the update of a restore. A member leaves only at the end of the update,
+    # and would serve the data from before the restore until then.
     TableRow(
         "removal-with-restore",
         (Op.RESTORE,),
@@ -585,8 +592,8 @@ _IN_ONE_UPDATE = (
             ),
         ),
     ),
-    # These rows have no reason: the node writes the message, because it names the versions that it
-    # has found.
+    # These rows have no `reason`. The node writes the refusal itself, so that it can name the
+    # versions that it has found.
     TableRow(
         "version-with-port-change", (Op.PORT_CHANGE,), _MINOR, stages=(OperationStage.SAME_MEMBER,)
     ),

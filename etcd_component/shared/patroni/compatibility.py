@@ -77,7 +77,8 @@ class Times(NamedTuple):
 
 def election_seconds(election_timeout: int, round_trip: float = 0) -> int:
     """Return how long etcd may lack a leader. Both arguments are in milliseconds."""
-    # A follower waits up to two timeouts. Pre-vote, vote and first commit take a round trip each.
+    # Add up the worst case: a follower waits up to two election timeouts, and then the pre-vote,
+    # the vote and the first commit take a round trip each.
     return math.ceil((2 * election_timeout + 3 * round_trip) / 1000)
 
 
@@ -89,5 +90,5 @@ def times_to_outlast(outage: int, times: Times) -> Times | None:
     if outage < times.tolerated_outage:
         return None
     retry = max(math.ceil(outage * _MARGIN), times.retry_timeout)
-    # Patroni requires loop_wait + 2 * retry_timeout <= ttl.
+    # Raise `ttl` too if needed, because Patroni requires loop_wait + 2 * retry_timeout <= ttl.
     return Times(max(times.ttl, times.loop_wait + 2 * retry), times.loop_wait, retry)

@@ -114,7 +114,8 @@ def _host(url: str) -> str:
     `urlsplit` is not used, because it would return part of a login that contains a slash.
     """
     login, _, rest = url.partition("://")[2].rpartition("@")
-    # After a question mark, the `@` may be part of a password among the parameters.
+    # Return no host if a question mark precedes the last `@`. That `@` may be inside a password
+    # among the URL's parameters, and the text after it would be part of the password.
     match = None if "?" in login else _HOST.match(rest)
     return (match[1] or match[2]).lower() if match else ""
 

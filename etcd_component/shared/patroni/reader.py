@@ -67,7 +67,8 @@ def _with_lease_ages(scope: Scope, answers: Mapping[int, Mapping[str, Any]]) -> 
     def aged(server: Server) -> Server:
         if (answer := answers.get(server.lease)) is None:
             return server
-        # For a lease that has just expired, etcd answers with the TTL -1 and without `grantedTTL`.
+        # For a lease that has just expired, etcd answers with the TTL -1 and without `grantedTTL`,
+        # so fall back on the scope's `ttl`.
         age = int(answer.get("grantedTTL", scope.ttl)) - int(answer.get("TTL", 0))
         return replace(server, lease_age=age)
 

@@ -28,7 +28,8 @@ def find_renewed_members(earlier: ScopesReading, later: ScopesReading, prefix: s
             return True
         if old.lease_age is None or new.lease_age is None or not 0 < earlier.term == later.term:
             return False
-        # Each age is rounded up by less than a second.
+        # Without a renewal, the age would have grown by at least the time between the two readings.
+        # Allow one second, because the ages are rounded up.
         return new.lease_age + 1 <= old.lease_age + (later.began - earlier.ended)
 
     return {each.name for each in after.servers if has_renewed(former.get(each.name), each)}

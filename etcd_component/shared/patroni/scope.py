@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 V2, V3 = "v2", "v3"
 _LONGEST_PREFIX = 60
 _LATE_SECONDS = 3
-"""The seconds by which a cycle of Patroni may be late, including one for etcd's rounding."""
+"""The seconds by which a cycle of Patroni may be late.
+
+One second is for etcd's rounding of TTLs.
+"""
 
 
 @dataclass(frozen=True)
@@ -54,7 +57,7 @@ class Scope:
     """A scope, or one group of a Citus cluster."""
 
     prefix: str
-    """A prefix like /service/main/, or /service/main/0/ for a group."""
+    """The prefix of its keys, like /service/main/, or /service/main/0/ for a Citus group."""
     api: str = V3
     servers: tuple[Server, ...] = ()
     leader: str = ""
@@ -64,13 +67,13 @@ class Scope:
     """Whether the configuration asks for a pause; None until a leader has written the key."""
     ttl: int = 30
     roster: tuple[str, ...] = ()
-    """The slot names of the members that the last leader knew.
+    """The members that the last leader knew, by the names of their replication slots.
 
     Unlike the members' own keys, this list does not expire. It is empty before Patroni 4 or without
     replication slots, unless the failsafe mode is on.
     """
     synchronous: tuple[str, ...] = ()
-    """The slot names of the last leader and its synchronous standbys."""
+    """The last leader and its synchronous standbys, by the names of their replication slots."""
     is_standby: bool = False
     """Whether it replicates from another cluster. It then elects no leader while it is paused."""
     name: str = ""
@@ -150,9 +153,12 @@ class ScopesReading:
     """etcd's Raft term throughout the reading; 0 if the term changed or is unknown."""
     began: float = 0
     ended: float = 0
-    """The leases were queried between these two values of `time.monotonic`."""
+    """The `time.monotonic` after the leases were queried. `began` is the time before."""
     skipped: tuple[str, ...] = ()
-    """The prefixes that have too many foreign keys to list, and may hide an undeclared scope."""
+    """The key prefixes that the search skipped, because other programs have too many keys there.
+
+    A scope below such a prefix may be missing from `scopes`.
+    """
 
     @property
     def doubt(self) -> str:

@@ -25,7 +25,10 @@ PAGE = 5000
 KUBERNETES = "/registry/"
 _FIRST_PAGE = 1000
 _CROWD = 500
-"""A folder is skipped as crowded only if a page ends with this many keys of other programs."""
+"""The number of other programs' keys in one folder at the end of a page that makes it crowded.
+
+The search may skip a crowded folder.
+"""
 _ALWAYS_LISTED, _MOST_LISTED = 20_000, 60_000
 """Limits on the listed keys.
 
@@ -74,8 +77,9 @@ class Search:
         """
         skipped = self._scan(b"/")
         self._scan_within(skipped, {_DEFAULT_NAMESPACE, *map(_bytes, hints)})
-        # Do not search the leases if only the folder of Kubernetes was skipped: each of its leases
-        # has up to a thousand events.
+        # Look for scopes in the skipped folders through the keys of leases. Do not if only the
+        # folder of Kubernetes was skipped, because each lease of Kubernetes has up to a thousand
+        # keys of events.
         if {*skipped} - {_bytes(KUBERNETES)} and not self._is_stale:
             self._scan_within(skipped, map(_bytes, keys.candidates(self._leased_keys())))
         return tuple(map(keys.decode, skipped))

@@ -210,7 +210,9 @@ def revoked_serials(crl: bytes) -> tuple[str, ...]:
 
 
 def without_serials(crl: bytes, serials: Collection[str], present: bytes) -> bytes:
-    """Return a CRL in DER without `serials`, except those that the `present` CRL has revoked.
+    """Return a CRL in DER that does not newly revoke any of `serials`.
+
+    `present` is the CRL that is installed. A serial that it has revoked already stays revoked.
 
     The change invalidates the CRL's signature, and a node has no key to sign it again. That is
     harmless, because etcd does not check the signature.
@@ -225,7 +227,7 @@ def without_serials(crl: bytes, serials: Collection[str], present: bytes) -> byt
     at = max(index for index, (tag, _) in enumerate(fields) if tag == _SEQUENCE)
     entries = _elements(fields[at][1])
     kept = [each for each in entries if int.from_bytes(_content(each[1]), "big") not in spared]
-    # A list without entries is omitted (RFC 5280, 5.1.2.6).
+    # Drop the list of revoked certificates if it has become empty, as RFC 5280, 5.1.2.6 requires.
     fields[at : at + 1] = [(_SEQUENCE, _encode(*kept))] if kept else []
     _, *signature = _elements(_content(crl))
     return _encode((_SEQUENCE, _encode((_SEQUENCE, _encode(*fields)), *signature)))

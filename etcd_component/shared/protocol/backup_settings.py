@@ -25,7 +25,7 @@ class BackupSettings:
     """Where backups go and how often."""
 
     stack: str
-    """The stack's ID in the names of backups."""
+    """The short ID of the stack, with which the names of its backups end."""
     every: int
     """Seconds between two backups."""
     verify_every: int
@@ -43,7 +43,7 @@ class BackupSettings:
     login: Mapping[str, str] = field(repr=False)
     """`name` and `password` of a user who may take snapshots."""
     targets: Mapping[str, Mapping[str, Any]] = field(repr=False)
-    """The arguments of `open_store`, by the target's name."""
+    """The places that backups go to, by name, each as the arguments of its `open_store`."""
 
     @property
     def directories(self) -> dict[str, str]:

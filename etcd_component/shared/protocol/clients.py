@@ -26,7 +26,7 @@ class Renewals:
 
     reading: ScopesReading
     renewing: tuple[str, ...] = ()
-    """The prefixes of the scopes whose leaders have certainly reached etcd meanwhile."""
+    """The prefixes of the scopes whose leaders certainly reached etcd while the member watched."""
     has_alarm: bool = False
 
 
@@ -37,7 +37,7 @@ class Handshakes:
     rejected: tuple[Rejection, ...] = ()
     """The handshakes that have failed since the member last started or got new certificates."""
     rejected_before: tuple[Rejection, ...] = ()
-    """The handshakes that failed in the minutes before that start or change of certificates."""
+    """The handshakes that failed shortly before the member's last start or new certificates."""
     connected: tuple[str, ...] = ()
     returned: tuple[str, ...] = ()
     """The hosts that reconnected to this member at once after a DIVERT."""

@@ -53,7 +53,7 @@ class DeliveryRequest:
     user: str
     password: str = field(repr=False)
     files: dict[str, str] = field(repr=False)
-    """Texts by file name."""
+    """The texts of the files for the client's directory, by file name."""
     directory: str = ""
     owner: str = ""
     unit: str = ""
@@ -62,13 +62,19 @@ class DeliveryRequest:
     former_names: tuple[str, ...] = ()
     """The clients that this one replaces, and whose directories it takes over."""
     tries_login: bool = True
-    """If false, a visit that changes nothing skips the login, and cannot report Patroni's role."""
+    """Whether a visit tries the login at etcd even if it changes nothing.
+
+    Without that login, the visit cannot report Patroni's role.
+    """
     spared: tuple[str, ...] = ()
-    """The `member_key` of each Patroni that RELOAD leaves alone."""
+    """The Patronis that RELOAD must not reload, each by its `ClientProgram.member_key`."""
     members: tuple[str, ...] = ()
-    """The `member_key` of each Patroni whose stored login is to be tried at `endpoints`."""
+    """The Patronis whose configured login the guest tries at `endpoints`.
+
+    Each is named by its `ClientProgram.member_key`.
+    """
     local_members: tuple[str, ...] = ()
-    """The `members` that advertise the address of this server."""
+    """The Patronis in `members` that advertise the address of this server."""
     probed_endpoints: tuple[str, ...] = ()
     """The voters, as `host:port`, that the server tries in parallel. Empty skips the probe."""
 
@@ -80,7 +86,7 @@ class StoredLogin:
     member: str
     """The Patroni's `member_key`."""
     is_loaded: bool
-    """Whether the process is proved to have that login."""
+    """Whether the running Patroni is proved to have loaded the login in its configuration."""
     error: str = ""
     is_rejected: bool = False
     """Whether the login, its certificate or its key is at fault, and not the network."""
@@ -123,7 +129,7 @@ class FoundSettings:
     user: str = ""
     endpoints: tuple[str, ...] = ()
     certificate: str = ""
-    """PEM; empty if it is missing or unreadable, like `ca`."""
+    """The client's certificate as PEM. It and `ca` are empty if their files cannot be read."""
     ca: str = ""
     differs: tuple[str, ...] = ()
     """Which of USER, PASSWORD, CERTIFICATE, TRUST and ENDPOINTS are not as requested."""
@@ -150,7 +156,7 @@ class ClientProgram:
     """A Patroni, a vip-manager or the unit of another client, as it is after the visit."""
 
     unit: str = ""
-    """Empty if systemd does not run it."""
+    """The program's systemd unit; empty if systemd does not run the program."""
     is_running: bool = False
     config: str = ""
     """The file or directory of its configuration."""
@@ -163,7 +169,10 @@ class ClientProgram:
     problem: str = ""
     """Why a delivery cannot give it the requested settings, with the fix."""
     is_foreign: bool = False
-    """Whether the program uses another scope or DCS, and so is left alone; see `problem`."""
+    """Whether the program uses another Patroni scope or another DCS, and so is left alone.
+
+    `problem` has the details.
+    """
     overrides: tuple[str, ...] = ()
     """The variables, flags and files whose values override the delivered ones."""
     keeps_login: bool = False
@@ -184,9 +193,12 @@ class ClientProgram:
     """Patroni's member name."""
     scope: str = ""
     prefix: str = ""
-    """`/NAMESPACE/SCOPE/`, with Citus `/NAMESPACE/SCOPE/GROUP/`."""
+    """The prefix of Patroni's keys: `/NAMESPACE/SCOPE/`, with Citus `/NAMESPACE/SCOPE/GROUP/`."""
     role: str = ""
-    """`leader` or `replica`, by Patroni's keys; empty if it has none, or they were not read."""
+    """The role according to Patroni's keys in etcd: `leader` or `replica`.
+
+    Empty if this Patroni has no keys there, or the keys were not read.
+    """
 
     @property
     def member_key(self) -> str:
@@ -209,7 +221,7 @@ class DeliveryReport:
     Empty if `error` kept the guest from inspecting the server; the other fields are then unknown.
     """
     settings: FoundSettings = FoundSettings()
-    """What the files in that directory say."""
+    """The settings according to the files in the client's directory."""
     programs: tuple[ClientProgram, ...] = ()
     """The client's installed programs. A client may have several Patronis on one server."""
     outdated: tuple[str, ...] = ()
@@ -219,7 +231,7 @@ class DeliveryReport:
     notes: tuple[str, ...] = ()
     """What else the user should know, such as that the owner does not exist yet."""
     stored_logins: tuple[StoredLogin, ...] = ()
-    """The results for the request's `members` that run here.
+    """The results of trying the logins of the Patronis in `DeliveryRequest.members` that run here.
 
     They describe the state before the visit, and are reported despite an `error`.
     """

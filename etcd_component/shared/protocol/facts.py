@@ -35,7 +35,7 @@ class BackupFacts:
     error: str
     """Why the last attempt to use the target failed; empty if it succeeded."""
     failed: int = 0
-    """When that attempt failed; also 0 if release 0.2 made the attempt."""
+    """When the attempt in `error` failed; 0 if release 0.2 made it, which recorded no time."""
     failures: int = 0
     """How many runs in a row have failed."""
     ahead: tuple[str, ...] = ()
@@ -49,7 +49,7 @@ class DefragFacts:
     """What a node knows about its timer of `etcd_defrag`."""
 
     rule: str
-    """As JSON; empty if the settings cannot be read."""
+    """The rule of `etcd_defrag` as JSON; empty if the timer's settings cannot be read."""
     is_scheduled: bool
     finished: int = 0
     """When the member was last defragmented, in seconds since 1970; 0 for never."""
@@ -68,12 +68,12 @@ class FormerMember:
     name: str
     client_url: str
     id: int = 0
-    """0 if unknown."""
+    """The member's ID; 0 if unknown."""
 
 
 @dataclass(frozen=True)
 class HiddenData:
-    """A `member` directory on the disk below a mount."""
+    """A `member` directory that cannot be seen, because another disk is mounted over it."""
 
     directory: str
     mount: str
@@ -111,7 +111,7 @@ class Facts:
     """Whether the running etcd was started with the files that are installed now."""
     crash: str = ""
     crash_kind: str = ""
-    """The cause: data, machine or unknown; empty without a crash."""
+    """Where the cause of `crash` is: `data`, `machine` or `unknown`; empty without a crash."""
     configuration: str = ""
     """etcd.yaml without the join settings."""
     settings: str = ""
@@ -122,16 +122,16 @@ class Facts:
     """
     unit_file: str = ""
     ca: str = ""
-    """The SHA-256 of the CA's file. `certificate` is a SHA-256 too."""
+    """The SHA-256 of the CA's file. `certificate` is the SHA-256 of the member's certificate."""
     certificate: str = ""
     revoked: str = ""
     """The revocation list, as DER in base64."""
     outdated_pigsty_paths: tuple[str, ...] = ()
     version: str = ""
     reported: str = ""
-    """The version that the linked binary prints; empty if it does not run."""
+    """The version that the member's installed etcd binary prints; empty if the binary fails."""
     exporter: str = ""
-    """The SHA-256 of the exporter's units, or `stopped`; empty if it has no units."""
+    """The SHA-256 of the metrics exporter's units, or `stopped`; empty without such units."""
     rejoin: int = 0
     """The value of `etcd_rejoin` at the last rejoin."""
     backups: tuple[BackupFacts, ...] = ()
@@ -143,7 +143,7 @@ class Facts:
     cluster_id: int = 0
     """The cluster ID in its data; 0 if unknown."""
     restored: int = 0
-    """The number of the last restore that it has finished or given up."""
+    """The number of the last restore that this node has finished or given up."""
     is_stopped_for_restore: bool = False
     is_fenced: bool = False
     runs_the_fence: bool = True
@@ -151,16 +151,16 @@ class Facts:
     left_behind: tuple[FormerMember, ...] = ()
     committed: int = 0
     terms: tuple[tuple[int, int], ...] = ()
-    """The Raft terms and their first indexes, if the member fails.
+    """Each Raft term in the member's log with its first index; set only if the member fails.
 
-    With `committed`, they summarise its log; see `agent.etcd.wal.Log`.
+    With `committed`, they summarise the log; see `agent.etcd.wal.Log`.
     """
     under_way: tuple[str, ...] = ()
     """The value of each `Operation` that is half done on the node. Release 0.3 omits it."""
     adoption: str = ""
     """The stage of its adoption; empty if it was not adopted."""
     harmful_changes: tuple[str, ...] = ()
-    """The harmful changes that the tool which ran the member before its adoption has made since.
+    """The harmful changes that the member's previous tool has made on the node since the adoption.
 
     Raising `etcd_repair` undoes them.
     """
@@ -172,7 +172,10 @@ class Facts:
     dependents: tuple[Dependent, ...] = ()
     """The units that depend on the member's unit, or on the unit that ran it before an adoption."""
     unmounted: tuple[Missing, ...] = ()
-    """One entry with the details of `missing_mount`, if that is set. Release 0.4 omits it."""
+    """The details of the disk at `missing_mount` as one entry; empty if no disk is missing.
+
+    Release 0.4 omits this field.
+    """
     hidden_data: tuple[HiddenData, ...] = ()
     instance: str = ""
     """The name of the instance that the node holds; empty if there is none."""
@@ -182,7 +185,7 @@ class Facts:
     start_obstacles: tuple[StartObstacle, ...] = ()
     """Why its running etcd could not start again."""
     refusal: str = ""
-    """The message with which it has refused a step of the last update; empty if it has not."""
+    """The message with which the node refused a step of the last update; else empty."""
     readings: Readings = Readings()  # noqa: RUF009 - it is frozen
     rejections: tuple[Rejection, ...] = ()
     """The clients that its etcd has rejected recently. A preview does not ask for them."""

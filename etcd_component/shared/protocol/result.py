@@ -29,7 +29,11 @@ _LINE = 3000
 
 @dataclass
 class Result:
-    """A step's result, without secrets. The first fields are the command's options by name."""
+    """A step's result, without secrets.
+
+    The fields before `agent` are named after the options of the agent's commands, and hold the
+    values that the step was run with.
+    """
 
     rejoin: int = 0
     repair: int = 0
@@ -40,11 +44,11 @@ class Result:
     method: str = ""
     version: str = ""
     url: str = ""
-    """The `digest` of the URL, because a URL may contain a token."""
+    """The `digest` of the download URL, which may hold a token and so is not stored itself."""
     sha256_amd64: str = ""
     sha256_arm64: str = ""
     revoked: tuple[str, ...] = ()
-    """`CLIENT:GENERATION`, or serial numbers."""
+    """The revoked certificates, each as `CLIENT:GENERATION` or as a serial number."""
     learner: bool = False
     to: str = ""
     remove: bool = False
@@ -69,7 +73,7 @@ class Result:
     """
     restarted: bool = False
     new_leader: str = ""
-    """The member that took over before the restart."""
+    """The member that took over the leadership before this member's restart."""
     all_run_version: bool = False
     """Whether this step's restart completed a change of the minor version."""
     serves: str = ""

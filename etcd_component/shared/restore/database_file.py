@@ -53,7 +53,7 @@ class Database:
     """What a database says about itself."""
 
     size: int
-    """Bytes that count against the quota. A member's file is longer."""
+    """The bytes that count against the quota. A member's file may be longer than that."""
     transaction: int
     revision: int
     index: int
@@ -214,7 +214,8 @@ class _Reader:
                 record = element + distance + length
                 if record + size > len(content):
                     raise Damaged(f"it is damaged at byte {page:,}")
-                # The key is the first field.
+                # The key is the record's first protobuf field, so read it without decoding the
+                # rest.
                 key_length, start = protobuf.decode_varint(content, record + 1)
                 key = content[start : start + key_length]
                 if key not in seen and wanted.search(key):

@@ -39,10 +39,10 @@ LASTING = (*DECISIVE, "status", "optime/leader", "history", "failsafe")
 `leader` and `failover` are left out, because they would decide Patroni's next election.
 """
 _IN_KEY = re.compile(f"/(?:{MEMBERS}|(?:{'|'.join(NAMES)})(?![ -~]))".encode())
-"""A pattern for Patroni's names, both in a key and in a raw page of the database.
+"""A pattern that finds the names of Patroni's keys, in a key or in a raw page of the database.
 
-A name ends its key. In a page it is followed by a field's tag or a revision, neither of which is
-printable.
+It requires that no printable character follows a name such as `config`. In a key, the name is at
+the end. In a page, a field's tag or a revision follows, and neither is printable.
 """
 _MORE_SETTINGS = {"ttl", "failsafe_mode", "maximum_lag_on_failover", "slots", "standby_cluster"}
 """Further settings of Patroni, which may be the only ones in a `config` key.

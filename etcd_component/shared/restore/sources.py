@@ -32,7 +32,7 @@ class Entry:
     where: str
     revision: int = 0
     taken: int = 0
-    """Seconds since 1970."""
+    """When the backup was taken or the data was kept, in seconds since 1970."""
     fault: str = ""
     """Why it cannot be restored."""
     size: int = 0

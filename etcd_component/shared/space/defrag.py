@@ -28,7 +28,7 @@ TIGHT_PERCENT = 80
 The timer then defragments it even if the thresholds of the rule are not reached.
 """
 _WORTH_PERCENT = 5
-"""The share of the quota that a defragmentation near the quota must be able to reclaim."""
+"""The share of the quota that must be reclaimable to defragment a file that is near the quota."""
 _ROLLOUT = 15 * MINUTE
 """The seconds after which the timer stops waiting for a pending restart.
 
@@ -61,7 +61,7 @@ class Attempt:
     """The last defragmentation that was begun on a member."""
 
     time: int = 0
-    """Seconds since 1970; 0 if there was none."""
+    """When the defragmentation began, in seconds since 1970; 0 if there was none."""
     compacted: int = 0
     size: int = 0
     """The size of the database file afterwards; 0 if the defragmentation did not finish."""

@@ -48,7 +48,7 @@ class DiskUse:
     """The space that one kind of this package's files takes on a disk."""
 
     kind: str
-    """Words for people, such as `backups`."""
+    """What the files are, in words for a message, such as `backups`."""
     path: str
     size: int
 
@@ -59,7 +59,7 @@ class LocalBackups:
 
     stored: int
     each: int
-    """What one more backup adds, in all targets on the disk."""
+    """The bytes that one more backup adds, summed over all backup directories on the disk."""
     keep: Keep
     is_pruned: bool = True
 

@@ -51,7 +51,7 @@ class SftpStore:
     host: str
     user: str
     directory: str
-    """Absolute."""
+    """The absolute path of the directory on the server that holds the backups."""
     private_key: str = field(repr=False)
     """The login's key, in OpenSSH's or PEM format, without a passphrase."""
     host_key: str
@@ -74,8 +74,8 @@ class SftpStore:
         """Upload to a temporary file, and rename that when it is complete."""
         if name in self._list_all():
             raise self._exists_error(name)
-        # The name holds the upload's time for `clean_up`. The file's own time would come from the
-        # server's clock, which may differ.
+        # Put the upload's time into the name, by which `clean_up` finds abandoned uploads. The
+        # file's modification time would come from the server's clock, which may differ.
         part = f"{name}.{time.time():.0f}.{secrets.token_hex(4)}{_PART}"
         folders = (*reversed(Path(self.directory).parents), Path(self.directory))
         try:
@@ -120,7 +120,8 @@ class SftpStore:
         """
         enter = f"cd {_quote(self.directory)}"
         if self._session.is_open:
-            # The server may have closed an idle connection; then the next command logs in anew.
+            # The server may have closed an idle connection, so try a harmless command first. If
+            # that fails, the session is closed, and the next command logs in again.
             with contextlib.suppress(StoreError):
                 self._run(f"-{enter}")
         if any("No such file" in line for line in self._run(f"-{enter}")):

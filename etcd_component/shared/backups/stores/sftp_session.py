@@ -79,7 +79,8 @@ class SftpSession:
 def _exchange(process: subprocess.Popen[str], commands: Iterable[str]) -> list[str]:
     assert process.stdin
     assert process.stdout
-    # If the process has ended, the output that is read below says why.
+    # Ignore a broken pipe: the process has then ended, and its output, which is read below, says
+    # why.
     with contextlib.suppress(BrokenPipeError):
         process.stdin.write("\n".join((*commands, _LAST_COMMAND, "")))
         process.stdin.flush()

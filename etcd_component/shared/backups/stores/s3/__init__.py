@@ -46,14 +46,14 @@ class S3Store:
 
     bucket: Bucket
     prefix: str = ""
-    """Empty, or with `/` at its end."""
+    """The prefix of the objects' keys. It is empty, or ends with `/`."""
     storage_class: str = ""
     lock_days: int = 0
     """Days in which an object cannot be deleted, except with `s3:BypassGovernanceRetention`."""
     part_size: int = 64 << 20
     """The bytes in each part of a multipart upload. S3 requires at least 5 MiB."""
     largest_whole: int = 100 << 20
-    """Bytes of the largest file that is sent in one piece."""
+    """The size in bytes up to which a file is sent in one request instead of in parts."""
 
     @property
     def where(self) -> str:
@@ -80,9 +80,9 @@ class S3Store:
         except Rejected as error:
             if error.answer.status not in {http.client.NOT_FOUND, http.client.PRECONDITION_FAILED}:
                 raise
-            # The server also answers so if the upload succeeded, its answer was lost, and the
-            # request was repeated. The `_UPLOAD` token shows whether the object is from this
-            # upload.
+            # The server also answers with 404 or 412 if the upload succeeded, its answer was lost,
+            # and the request was repeated. So count the upload as done if the object has this
+            # upload's token.
             headers = self._head(key)
             if headers is None:
                 raise

@@ -63,11 +63,11 @@ class Body:
     """The body of a request, with the two digests that the server checks."""
 
     length: int
-    """Bytes."""
+    """The size of the content in bytes."""
     sha256: str
-    """In hexadecimal."""
+    """The content's SHA-256, in hexadecimal."""
     md5: str
-    """In base64."""
+    """The content's MD5, in base64."""
     pieces: Callable[[], Iterable[bytes]]
     """A function that yields the content from its start at each call."""
 
@@ -169,7 +169,8 @@ class Bucket(Addressee):
         host, path = self._address(request.key)
         forwarder = self.proxy if urlsplit(self.url).scheme == "http" else None
         if forwarder:
-            # A proxy rewrites the Host header without the default port, and that header is signed.
+            # A proxy drops the default port from the Host header, which would invalidate the
+            # signature. So drop the port before signing.
             host = host.removesuffix(":80")
         query = encode_query(request.query)
         headers = {"Host": host, **request.headers}
@@ -203,8 +204,8 @@ class Bucket(Addressee):
             # Hide the session token, because an error page may quote the request.
             content = content.replace(credentials.session_token.encode(), b"...")
         answer = S3Answer(response.status, response.headers, content)
-        # S3 sends the status before it assembles a multipart upload, so the body of a 200 may still
-        # report an error.
+        # S3 sends the status before it assembles a multipart upload, so also look for an error in
+        # the body of a successful answer.
         if not is_success or b"<Error>" in content.lstrip()[:200]:
             raise Rejected(answer, self, request.permission)
         return answer
@@ -279,11 +280,13 @@ def _send_with_renewal(
     try:
         return send(used)
     except ConnectionLost:
-        # A server that refuses an upload may hang up before its answer can be read.
+        # A server that refuses an upload may hang up before its answer can be read. The credentials
+        # may be the cause, so discard them, and the next attempt fetches new ones.
         source.discard()
         raise
     except Rejected as error:
-        # Some servers answer expired credentials with a plain denial.
+        # Some servers answer expired credentials with a plain denial, so fetch new credentials
+        # after a denial too.
         if not (error.blames_credentials or error.is_denied):
             raise
         source.discard()

@@ -154,7 +154,8 @@ def _explain_credentials(to: Addressee, code: str) -> tuple[str, dict[str, str]]
         )
         return holder, dict.fromkeys(_INVALID, text)
     key = to.credentials.access_key
-    # AWS's temporary keys begin with ASIA.
+    # A key that begins with ASIA is one of AWS's temporary keys, so advise another kind of key
+    # instead of a correction.
     fix = _NO_TEMPORARY_KEY if key[:4] == "ASIA" else "correct it"
     return f"access key {key}", {
         **dict.fromkeys(_UNKNOWN_KEY, f"{to.url} does not know access key {key}: {fix}"),

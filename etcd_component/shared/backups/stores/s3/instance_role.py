@@ -79,7 +79,8 @@ def _request(url: str, method: str, path: str, headers: Mapping[str, str]) -> by
                 if response.length and len(content) <= temporary.LARGEST:
                     raise ValueError("it is incomplete")
     except OSError as error:
-        # The hop limit applies only to the answer with the token.
+        # The service limits the network hops only of its answer to the PUT, which has the token. So
+        # blame that limit only if the PUT times out after it has connected.
         if is_connected and method == "PUT" and isinstance(error, socket.timeout):
             raise Unavailable(f"{service} sends no session token: {_HOP_LIMIT}") from None
         why = to_api_error(error, connected=is_connected)

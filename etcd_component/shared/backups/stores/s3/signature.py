@@ -27,7 +27,7 @@ class S3Credentials:
     secret_key: str = field(repr=False)
     session_token: str = field(default="", repr=False)
     expires: float = math.inf
-    """Seconds since 1970."""
+    """When the credentials expire, in seconds since 1970; infinite if no expiry is known."""
 
 
 def encode_query(query: Mapping[str, str]) -> str:
