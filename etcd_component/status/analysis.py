@@ -55,10 +55,10 @@ def analyze(observation: Observation) -> Report:
 
 
 def _build_rows(observation: Observation, sides: tuple[Side, ...]) -> tuple[Row, ...]:
-    # Prefer the list that was read as root. Without a login, use the list that a node read from its
-    # peer port.
+    # Prefer the member list that was read as root. If root could not log in, use the list that a
+    # node read from its peer port.
     lists = (observation.status.members, *(each.members for each in observation.inspected.values()))
-    # In a split brain, each side has its own member list and its own leader.
+    # In a split brain, each side has its own member list and its own leader, so use no common list.
     listed = None if sides else next(filter(None, lists), None)
     leader = max(
         (status.index for status in observation.members.values() if status.is_leader), default=None

@@ -64,11 +64,13 @@ def _add_scope_findings(row: ScopeRow, view: PostgresView) -> ScopeRow:
     outage = next((each for each in found if Trait.OUTAGE in each.type.traits), None)
     causes = [each for each in found if each.type.urgency is Urgency.CAUSE]
     is_explained = view.is_full or any(not each.note for each in causes)
-    # If no client may write the scope, keep the advice on the prefix next to the advice on deleting
-    # the keys.
+    # An outage that another finding explains loses its remedy below. Make an exception if no client
+    # may write the scope: the user must then choose between correcting the client's prefix and
+    # deleting the keys, so both stay.
     needs_prefix = leaders.is_cut_off(scope, view) and leaders.has_no_client(scope, view)
     if outage and is_explained and not needs_prefix:
-        # A scope that still has a login is cut off rather than retired, so its keys must stay.
+        # If some user may still write the scope, it is cut off rather than retired, so do not
+        # advise deleting its keys.
         retire = NO_REMEDY if view.access.writers(scope.prefix) else outage.alternative
         found[found.index(outage)] = replace(outage, remedy=NO_REMEDY, alternative=retire)
     may_run = scope.has_pause or (leaders.is_cut_off(scope, view) and scope.is_failsafe)

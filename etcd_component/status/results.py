@@ -84,7 +84,8 @@ class StatusFinding:
     explains: tuple[str, ...] = ()
     """The members that this fault affects, if the finding is the cause of other findings.
 
-    The symptoms on these members get no remedy of their own.
+    Findings that are only symptoms on these members then refer to this cause instead of giving
+    advice.
     """
     trouble: Trouble | None = None
     """The kind of this fault in the table of operations, if the finding is a cause.
@@ -92,7 +93,7 @@ class StatusFinding:
     The table may refuse the remedies of other findings while that trouble lasts.
     """
     is_held_back: bool = False
-    """Whether the table of operations has replaced the remedy with one that must come first."""
+    """Whether an update would refuse the original remedy, so `remedy` says what must come first."""
     host: str = ""
     """The address of a machine whose login has failed, to name it when findings are merged."""
 
@@ -198,7 +199,7 @@ class Row:
     is_unlisted: bool
     """Whether the member list was read and lacks this member: it was removed or never joined."""
     is_ailing: bool = False
-    """Whether the probes show a fault that affects the member, such as a network partition."""
+    """Whether the nodes' checks show a fault that affects the member, such as a partition."""
     ssh_failure: Failure | None = None
     """The known cause of a failed SSH inspection, such as a denied login.
 
@@ -304,7 +305,8 @@ class Row:
             return self.facts.unit == "active"
         if self.observed.was_queried:
             return self.observed.reached or bool(self.reached_by)
-        # Without a login, an unmanaged member is not queried, so nothing shows that it is down.
+        # This is an unmanaged member that was not queried, because root could not log in. Nothing
+        # shows that it is down, so count it as up unless it has never started.
         return not self.observed.never_started
 
     @property
@@ -313,8 +315,8 @@ class Row:
         facts = self.facts
         if facts is None or (facts.unit, facts.stage) != ("activating", "joined"):
             return False
-        # A machine error stays in the journal after a later start has succeeded, so ignore it if
-        # etcd lists its members.
+        # An error that the machine caused, such as a port in use, stays in the journal after a
+        # later start has succeeded. So ignore such an error if etcd lists its members.
         return not facts.crash or (bool(facts.members) and facts.crash_kind == "machine")
 
     @property
@@ -434,7 +436,7 @@ class ServerRow:
     address: str
     report: delivery.DeliveryReport
     is_healthy: bool = False
-    """Whether all findings on it are notes."""
+    """Whether the server has no findings for this client, or only notes."""
     unreachable: tuple[str, ...] | None = None
     """The serving voters or the proxies that it cannot reach, as `host:port`; None if unknown."""
 

@@ -56,11 +56,11 @@ class Files:
     rolled_out: bool
     """Whether the last update restarted the member with these files where needed."""
     repair: int
-    """The applied value of `etcd_repair`."""
+    """The value of `etcd_repair` at the last update. A user raises it to undo drift on the node."""
     exporter: tuple[str, ...] = ()
     """The systemd units that export node metrics, in the order of their creation."""
     rejoin: int = 0
-    """The applied value of `etcd_rejoin`."""
+    """The value of `etcd_rejoin` at the last update. A user raises it to make the member rejoin."""
     is_kept: bool = False
     """Whether the member has kept its certificate from before an adoption. No update renews it."""
     defrag: str = ""
@@ -83,9 +83,9 @@ class DesiredMember:
     version: str
     learner: bool
     files: Files | None = None
-    """The files on its node.
+    """The files that the stack has sent to the member's node.
 
-    None until an update has installed them, and after a destroy has deleted their steps.
+    None until an update has installed the files, and after a destroy has deleted their steps.
     """
     data_dir: str = ""
     login: Login | None = field(default=None, repr=False)
@@ -100,9 +100,9 @@ class DesiredMember:
     quota: int = 0
     """The quota that the last update declared, in bytes; 0 if unknown or during a restore."""
     awaits_preflight: bool = False
-    """Whether an update has reached its machine, but has not claimed it yet.
+    """Whether an update has installed the agent on the machine, but has not claimed it yet.
 
-    The checks of the machine (the preflight) may then have failed.
+    The checks that precede the claim (the preflight) may have failed.
     """
     former_url: str = ""
     """The URL at which it may still serve clients, because a change of its port is half done."""
@@ -129,7 +129,7 @@ class DesiredCluster:
     If there is any such step, the cluster is not formed, and its members are not queried.
     """
     restored: int = 0
-    """The number of the last restore."""
+    """The number of the last restore, which the user raises to request each new restore."""
     restoring: int = 0
     """The number of a restore that an update began and did not finish; 0 without one."""
     left_behind: tuple[FormerMember, ...] = ()
@@ -259,8 +259,8 @@ def build_if_formed(record: ClusterRecord) -> DesiredCluster | None:
         for each in record.instances.values()
         if each.config is not None and not each.is_removed_as_lost
     ]
-    # During a destroy, use all declared instances. Pulumi deletes the steps that hold their files
-    # and logins while the members still serve.
+    # During a destroy, use all declared instances, even without a recorded configuration. Pulumi
+    # deletes the steps that record files and logins while the members still serve.
     is_destroying = Operation.DESTROY in _situation(record).under_way
     instances = _instances(record) if is_destroying else configured
     members = tuple(_member(record, each) for each in instances)
@@ -384,7 +384,7 @@ def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
 def _login(applied: InstanceRecord) -> Login | None:
     """Return the last login that has worked, if any."""
     if applied.lost and not (applied.claim and applied.claim.agent):
-        return None  # A lost instance's steps were recorded without running, and have no key.
+        return None  # The steps of a lost instance never ran, so no login has worked.
     if applied.is_moving and applied.first_login:
         return applied.first_login
     return applied.login or applied.claimed_with

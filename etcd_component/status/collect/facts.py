@@ -63,5 +63,5 @@ def _has_type(value: Any, type_: Any) -> bool:
         item_type = get_args(type_)[0]
         return isinstance(value, list) and all(_has_type(item, item_type) for item in value)
     if isinstance(value, str):
-        return type_ is str  # A string that quotes a command is a `Text`.
+        return type_ is str  # Accept subclasses too, such as `Text`, which quotes a command.
     return type(value) is (dict if is_dataclass(type_) else type_)

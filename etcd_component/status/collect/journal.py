@@ -45,8 +45,9 @@ class Follower:
             self._socket, remote = socket.socketpair()
             with remote, contextlib.ExitStack() as on_error:
                 on_error.enter_context(self._socket)
-                # `ssh` ends when its input is closed, even if this process is killed. That input
-                # is a pipe, because `ssh` makes the socket non-blocking, and `cat` would fail.
+                # `ssh` ends when its input is closed, even if this process is killed. Use the
+                # socket only for the output, and a pipe for the input: `ssh` makes the socket
+                # non-blocking, so `cat` would fail to read from it.
                 self._ssh = client.start_command(
                     node, command, stdout=remote, stderr=subprocess.DEVNULL
                 )

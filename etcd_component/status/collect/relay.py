@@ -39,7 +39,8 @@ def dial(node: SshClient, host: str, port: int, seconds: float) -> socket.socket
     with local_failures.translate_errors():
         local, remote = socket.socketpair()
     with remote:
-        # `ssh` ends when the connection is closed.
+        # The socket is the input and output of `ssh`, so `ssh` ends when the caller closes the
+        # returned connection.
         try:
             process = client.start_command(node, command, remote, remote, subprocess.DEVNULL)
         except (NoLoginError, InspectionError):

@@ -42,7 +42,8 @@ def without_kubernetes(reading: ScopesReading, cluster: DesiredCluster) -> Scope
     """Return the reading without Kubernetes' prefix in `skipped`, if that client is declared.
 
     `skipped` lists the prefixes that have too many keys to search for scopes. Kubernetes' prefix
-    stays listed if a Patroni client is declared or a scope was found.
+    stays listed if a Patroni client is declared or a scope was found, because the skipped keys may
+    then hide a scope.
     """
     if "kubernetes" not in cluster.client_kinds or cluster.patroni_clients or reading.scopes:
         return reading

@@ -35,8 +35,8 @@ def visit(
 
     A failure is recorded in the reports, and not raised.
     """
-    # Clear `known_in`, so that the advice for a changed host key does not mention known_hosts
-    # files. The command `relogin` replaces the host key even of a server that no stack has yet.
+    # Clear `known_in`, so that the advice for a changed host key names only the command `relogin`,
+    # and no known_hosts files. That command also works for a server that no stack has recorded yet.
     login = replace(sudo_password.for_server(login), known_in=())
     seconds = sum(_SECONDS.get(request.mode, _WRITE_SECONDS) for request in requests)
     try:

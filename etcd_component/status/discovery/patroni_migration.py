@@ -24,7 +24,7 @@ class ScopeMove:
     new: Scope
     """The scope in the new cluster. Only its prefix is set if that cluster has no keys for it."""
     expected: int | None = None
-    """The number of its members, if the user has given it; 0 for a scope that is out of use."""
+    """The number of the scope's members from `--members`, if given; 0 for an unused scope."""
     missing_client: str = ""
     """The prefix for which a client must be declared; empty if a declared user may write there."""
     elsewhere: Sequence[str] = ()

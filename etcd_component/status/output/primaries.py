@@ -102,8 +102,8 @@ def describe_unchecked(plan: ClusterPlan, before: ScopesReading) -> str:
         " update has not checked that.",
         name=plan.cluster.name,
     )
-    # Add a warning, because a restore does not wait until Patroni has discovered a surviving
-    # member.
+    # A restore does not wait until Patroni has discovered a surviving member, so warn that Patroni
+    # may know only the lost members.
     if plan.restore and plan.lost:
         words += f" {IF_CUT_OFF}: it may know only the lost members."
     return words
@@ -123,7 +123,8 @@ def _describe_trouble(old: Scope, new: Scope, stopped: Collection[str] | None) -
     else:
         has_stopped = old.prefix in stopped
         when = "since the last change, so the update could not tell"
-    # Only a member that has seen the pause keeps its PostgreSQL as it is.
+    # Treat the scope as paused only if its leader has seen the pause too. A leader that lost etcd
+    # before the pause still demotes its PostgreSQL.
     leader = new.leading or old.leading
     if new.has_pause and leader and leader.is_paused and (has_stopped or not new.leading):
         return (

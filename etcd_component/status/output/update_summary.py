@@ -29,7 +29,8 @@ def build(
     `outputs` holds the outputs of the cluster's Commands after the update, by logical name. Pulumi
     deletes resources after the program has ended, and `is_over` puts those deletions in the past
     tense. `is_whole` is false for a partial update, as with `--target`, which may have skipped the
-    certificates. `deletes` is false if a guard has prevented the deletions.
+    certificates. `deletes` is false if the deletions were prevented, and the summary then omits
+    them.
     """
     previous, cluster = plan.previous, plan.cluster
     ran = run_results.read(previous, cluster, outputs)
@@ -56,8 +57,8 @@ def _describe_lost(plan: ClusterPlan, outputs: Mapping[str, str | None]) -> Iter
 def _describe_removals(plan: ClusterPlan, *, is_over: bool) -> Iterator[str]:
     previous, cluster = plan.previous, plan.cluster
     declared = {instance.name for instance in cluster.instances}
-    # If the address is declared under another number, the machine did not hold the recorded member,
-    # so nothing leaves.
+    # Skip a recorded member whose address is now declared under another `etcd_seq`. Its machine did
+    # not hold the recorded member, so no member leaves.
     used = {instance.node.address for instance in cluster.instances}
     undeclared = [
         each

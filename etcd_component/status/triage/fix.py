@@ -47,7 +47,8 @@ def _urgency(finding: StatusFinding, report: Report) -> Urgency:
         if report.has_quorum and all(map(_is_on_node, finding.own_steps)):
             return Urgency.UNFINISHED
         return Urgency.OBSTACLE if has_fix else Urgency.UNEXPLAINED
-    # Drift may be why a member fails, so it is repaired before anything is investigated.
+    # Drift may be why a member is unhealthy. So rank its repair as an outage with a fix, which
+    # comes before the advice to look for an unknown cause.
     unhealthy = {row.name for row in report.rows if not row.observed.healthy}
     is_outage = Trait.OUTAGE in finding.type.traits or (
         finding.member in unhealthy and finding.kind is RemedyKind.REPAIR
@@ -57,7 +58,9 @@ def _urgency(finding: StatusFinding, report: Report) -> Urgency:
         and not finding.trouble
         and Operation.MOVE in report.situation.under_way
     ):
-        return Urgency.OUTAGE  # The member has lost its address, and the move gives it the new one.
+        # Do not rank this as a cause: the member is cut off because its address has changed, and
+        # the unfinished move fixes that.
+        return Urgency.OUTAGE
     is_silent = finding.type is NO_ANSWER and has_fix and _is_silent(finding.member, report)
     present = sum(row.observed.is_voter and not _is_silent(row.name, report) for row in report.rows)
     applies = {
@@ -91,7 +94,8 @@ def _is_silent(member: str, report: Report) -> bool:
 def _steps_starting_with(first: StatusFinding, problems: Sequence[StatusFinding]) -> list[Step]:
     """Return the steps for one problem, and for the others that can be fixed along with it."""
     if _is_unexplained(first):
-        # Without a known cause, the fault may be on any of the members that do not serve.
+        # Without a known cause, the fault may be on any of the members that do not serve, so list
+        # the checks for all of them.
         return _unique(
             step for each in filter(_is_unexplained, problems) for step in each.own_steps
         )
@@ -146,7 +150,7 @@ def raised_counters(findings: Iterable[StatusFinding]) -> list[Edit]:
     There is at most one edit for each host.
     """
     edits = [step for each in findings for step in each.steps if isinstance(step, Edit)]
-    # A rejoin installs all files again, so it replaces a repair.
+    # If a host needs both, keep only the rejoin, which installs all files again as a repair would.
     raised = {
         edit.instance: edit
         for parameter in ("etcd_repair", "etcd_rejoin")

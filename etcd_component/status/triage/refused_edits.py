@@ -20,8 +20,9 @@ def put_refusal_first(view: ClusterView) -> list[StatusFinding]:
     if first is None or index is None or found[index].remedy.steps != (UP,):
         return found
     remedy = Remedy("{first}; then run {up}", first=first, up=UP)
-    # A partial remedy counts as manual, and the closing "Fix" then leaves out repairs and rejoins.
-    # So keep the remedy complete if one is advised, because it may be the needed correction.
+    # Mark the remedy as partial, because an update alone would be refused again. Do not if another
+    # finding advises a repair or a rejoin: that may be the needed correction, and the closing "Fix"
+    # would leave it out after a partial remedy.
     if view.observation.refusals and not any(each.kind in _WITH_COUNTER for each in found):
         remedy = remedy.as_partial()
     found[index] = replace(found[index], remedy=remedy)

@@ -57,8 +57,8 @@ def _quorum_troubles(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> fro
     if not any(row.observed.reached or row.facts for row in rows):
         return frozenset()  # Nothing answers, so the fault may be on this machine or its network.
     voters = [row for row in rows if row.observed.is_voter]
-    # Count crashed leaders as up. They serve again once a rejoin has stopped the member that
-    # crashes them.
+    # A member with writes that the others lost can make their leader crash. Count such a leader as
+    # up, because it serves again once a rejoin has stopped that member.
     crashed = crashed_leaders(rows)
     up = sum(is_up(row) or row.name in crashed for row in voters)
     if any(row.observed.healthy for row in voters):
@@ -82,8 +82,8 @@ def decision_on(
     )
     recoveries = [Operation.RAISE_QUOTA] if any(row.awaits_higher_quota for row in rows) else []
     decision = table.decide(replace(situation, troubles=troubles), asked, recoveries)
-    # If the update is refused anyway, decide on the real situation, because the remedy must work
-    # while those members are down.
+    # If the update is refused even with those members counted as up, take the advice from the real
+    # situation, because it must work while they are down.
     return table.decide(situation, asked, recoveries) if decision.is_refused else decision
 
 
@@ -151,13 +151,13 @@ def _decision_for(
     rows: tuple[Row, ...],
     findings: list[StatusFinding],
 ) -> table.OperationDecision:
-    # A trouble does not block its own fix.
+    # Leave out the trouble that this finding reports, because it must not block its own fix.
     situation = replace(situation, troubles=situation.troubles.difference([finding.trouble]))
     match finding.steps:
         case (Command(line), *_) if line.startswith("etcdctl "):
             return table.decide_in_trouble(
                 Operation.SHRINK, situation.troubles
-            )  # It needs a quorum.
+            )  # Like a removal, it needs a quorum.
         case (Edit(), then, *_) if not (
             finding.is_cause or table.first_operation_of(finding.remedy)
         ):

@@ -31,10 +31,10 @@ from etcd_component.status.trust_change.outcomes import (
 )
 
 _ROUNDS = 4
-"""The maximum number of times that a member resets the connections of a host.
+"""The maximum number of times that a member resets the connections of a database server.
 
-Once is not enough: a reset may come too late for a handshake, and Patroni picks the next member at
-random.
+One reset is not enough: it may come too late to cause a handshake, and Patroni picks the next
+member at random, so it may not try a changed one.
 """
 _LONGEST_WAIT = 120
 

@@ -45,8 +45,8 @@ def future_findings(view: ClusterView) -> Iterator[StatusFinding]:
             elif not target.directory:
                 shared.setdefault(target.target, []).append(target)
     for place, views in sorted(shared.items()):
-        # Use only the nodes that know the newest backup, because their listing of the target is the
-        # latest.
+        # Several nodes list a shared target, at different times. Use only the nodes that know its
+        # newest backup, because their listings are the latest.
         newest = max(view.taken for view in views)
         if names := _future_dated_names([view for view in views if view.taken == newest], latest):
             remedy = Remedy(

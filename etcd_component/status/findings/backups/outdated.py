@@ -96,7 +96,8 @@ def target_findings(
 ) -> Iterator[StatusFinding]:
     """Report targets that fail, or whose newest or newest verified backup is too old.
 
-    `voter` is an instance whose node can take a backup. For `unseen`, see `unseen_voters`.
+    A target is a backup destination. `voter` is an instance whose node can take a backup. `unseen`
+    names the voters whose nodes have not reported their backups, and may have newer ones.
     """
     doubt = f" (those of {join_words(unseen)} are unknown)" if unseen else ""
     none = "is unknown" if unseen else "is missing"

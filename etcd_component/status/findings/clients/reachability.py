@@ -72,8 +72,9 @@ def _judge_probes(row: ServerRow, view: ClientsView) -> list[_Reach]:
         return []  # Without a quorum even a proxy may refuse connections, so blame no network.
     probes = row.report.probes
     if any(each.login_error for each in row.settings):
-        # If TLS fails at every open port, the server's files are at fault. The login finding
-        # reports that.
+        # If the login fails too, and TLS fails at every open port, the server's files are at fault
+        # and not the network. Drop such probes, because the finding on the login reports that
+        # fault.
         probes = tuple(each for each in probes if each.reached or not _has_connected(each))
     return [_judge_probe(each, view.serving_voters) for each in probes]
 

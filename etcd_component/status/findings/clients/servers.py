@@ -107,7 +107,9 @@ def server_findings(
         if view.has_quorum and not is_cut_off_by_network(row, view):
             yield from _login_findings(row, view)
         yield from _expiry_findings(row, view)
-        if not (drift or own):  # With other findings, the advised reload would load wrong settings.
+        # This note advises a reload. Skip it if the server has other findings, because the reload
+        # could then load wrong settings.
+        if not (drift or own):
             yield from _changed_file_findings(row, obstacles)
         for note in row.report.notes:
             yield StatusFinding(
@@ -134,8 +136,9 @@ def _should_report(obstacle: ServerObstacle, row: ServerRow, *, has_drift: bool)
     if obstacle.reason is Reason.NEEDS_RESTART:
         return not has_drift  # A restart would load the overwritten settings.
     if obstacle.reason is Reason.NOT_RELOADED:
-        # Report this only if a reload is due. Otherwise nothing but the proof of a reload is
-        # missing, and an update would not reload Patroni for that.
+        # Report a problem only if Patroni is known to have a new login to load. Otherwise its files
+        # have merely changed since it loaded them, which `_changed_file_findings` reports as a
+        # note.
         return any(each.reload_is_due for each in row.programs)
     return _TYPES.get(obstacle.reason) is not None
 

@@ -30,7 +30,9 @@ class ClientsView:
     def obstacles(self, client: Client) -> list[ServerObstacle]:
         """Return the reasons why a client's servers are not proven to use its current files.
 
-        Servers are included even if the user has accepted a demotion of their scope's primary.
+        All three credentials are checked: the login, the certificate and the CAs (`~Successor(0)`
+        sets all flags). An update ignores the reasons of scopes in `etcd_accept_demotion`, but the
+        status reports them too.
         """
         servers = self.observation.servers
         others = [report for reports in servers.values() for report in reports.values()]

@@ -57,8 +57,8 @@ def _account(observation: Observation, member: DesiredMember) -> Account:
     runs = not _status(observation, member).error
     if facts := observation.inspected.get(member.name):
         cluster_id = cluster_id or facts.cluster_id
-        # While etcd replays its log, it answers with outdated member lists. Its database has the
-        # latest list.
+        # While a starting etcd replays its log, it answers with outdated member lists. So prefer
+        # the list in its database then, which is the latest.
         is_starting = facts.unit == "activating"
         stored = facts.stored_members
         members = members or (stored if is_starting else ()) or facts.members or stored

@@ -63,8 +63,8 @@ def _describe_side(side: Side, rows: tuple[Row, ...]) -> str:
 def steps_to_keep(side: Side, report: Report) -> Iterator[Step]:
     """Yield the steps that leave one cluster, with the data of this side.
 
-    The other sides are stopped first. After a `force-new-cluster`, they would otherwise make this
-    side's members exit.
+    The other sides are stopped first. If one of them was split off with `force-new-cluster`,
+    contact with it would make this side's members exit.
     """
     rows = [row for row in report.rows if row.declared]
     kept = [row for row in rows if row.name in side.names]

@@ -39,7 +39,8 @@ def lost_write_findings(view: ClusterView) -> Iterator[StatusFinding]:
         if crashed:
             problem += ", and makes their leader crash while it runs"
         if voters and may_remove(len(voters), len(able)):
-            # The rejoin stops this member first, which gives the others their quorum back.
+            # Advise the rejoin even if there is no quorum now. It stops this member first, which
+            # gives the others their quorum back.
             yield row.rejoin_finding(WRITES_ONLY_HERE, problem, "let it join again", ONLY_COPY)
         else:
             yield rejoin_finding(WRITES_ONLY_HERE, problem, row, rows, ONLY_COPY)

@@ -66,7 +66,9 @@ def no_answer_finding(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Status
         remedy = row.unknown_cause
     else:
         words = f"start the machine of {row.name}; if it runs, check its etcd and its network"
-        if not any(each.facts for each in rows):  # No peer could say whether it reaches the member.
+        # No node was inspected, so the fault may be in this machine's network. Advise checking that
+        # first.
+        if not any(each.facts for each in rows):
             words = f"check the route from here, such as a VPN; if that works, {words}"
         remedy = Remedy(
             "it is unknown whether its machine is off, cut off or elsewhere"

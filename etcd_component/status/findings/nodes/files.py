@@ -163,7 +163,8 @@ def fence_findings(row: Row, files: Files, facts: Facts) -> Iterator[StatusFindi
     if files.program == agent_file.sha256():
         yield row.repair_finding(FENCE, problem)
     else:
-        # An earlier release made the last update.
+        # The last update installed the agent of another release. The next update installs the
+        # current agent and the fence, so this is only a note.
         remedy = Remedy("the next {up} installs it", up=UP)
         yield StatusFinding(FENCE, problem, remedy, row.name, note=True)
 

@@ -115,7 +115,8 @@ def node_findings(
     row: Row, version: str, files: Files, facts: Facts, rows: tuple[Row, ...]
 ) -> Iterator[StatusFinding]:
     """Report on an inspected node, which should have this version and these files."""
-    # An instance that is not in the member list has lost nothing: it never joined, or was removed.
+    # Only a member that has started can count as wiped. An instance that is not in the member list
+    # has lost nothing: it never joined, or was removed.
     is_member = row.observed.listed.started if row.observed.listed else not row.is_unlisted
     # Also treat the node as wiped if it has the stack's claim but no data. A repair may have
     # reinstalled the files after the wipe.
@@ -181,6 +182,7 @@ def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) 
     )
     if row.is_bare:
         # None of this project's files are there, so the address may now belong to another machine.
+        # Mention that the member's own machine may have a new address.
         problem += Text(" (if its machine only has a new address, write that in its {line})")
     return rejoin_finding(WIPED, problem, row, rows)
 

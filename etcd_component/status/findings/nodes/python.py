@@ -32,8 +32,8 @@ def python_findings(row: Row, files: Files, facts: Facts) -> Iterator[StatusFind
         words = f"install {python} again, or make it a link to any Python 3.9 or newer"
         yield StatusFinding(PYTHON_LOST, problem, by_hand(Action.OTHER, words, row.name), row.name)
     elif files.rolled_out and files.program == agent_file.sha256():
-        # The state already records the current agent, so an update without an edit would run no
-        # step.
+        # The state already records the current agent, so an update without an edit would not
+        # install it again. Advise a repair, which does.
         yield row.repair_finding(PYTHON_LOST, problem)
     else:
         remedy = Remedy("{up} installs one that finds another Python", up=UP)

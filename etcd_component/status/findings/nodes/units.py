@@ -88,7 +88,10 @@ _OUR_FILES = re.compile("/etc/etcd/|private key|tls: failed to")
 The node's facts do not reveal a damaged private key, so only such an error shows it.
 """
 _OTHER_HISTORY = re.compile("conflict with committed|inconsistency")
-"""etcd logs these errors if its data differs from the others', whichever side has lost writes."""
+"""The errors that etcd logs if its data differs from the other members' data.
+
+They do not show whether this member or the others have lost writes.
+"""
 
 
 def unit_findings(
@@ -142,8 +145,9 @@ def _unit_down_finding(row: Row, facts: Facts, *, has_drift: bool) -> StatusFind
         )
         if error == _LACKS_ADDRESS:
             remedy = remedy.with_alternatives("or, " + NEW_ADDRESS)
-        # Do not call this the root cause during a move or removal, which may end the error, or if
-        # the probes have found a cause.
+        # Mark this error as the cause of the member's other findings, with two exceptions: an
+        # unfinished move or removal may end the error, or the node's checks have found another
+        # cause.
         return StatusFinding(
             UNIT_DOWN,
             problem,
@@ -154,7 +158,7 @@ def _unit_down_finding(row: Row, facts: Facts, *, has_drift: bool) -> StatusFind
     # systemd keeps restarting an etcd that crashes. So if the unit is inactive or failed without a
     # crash, somebody has stopped it.
     is_stopped = not crash and facts.unit in {"inactive", "failed"}
-    # A repair fixes a denied access to the data directory, because it makes etcd's user the owner
+    # If etcd may not access its data directory, advise a repair, which makes etcd's user the owner
     # again.
     is_denied = "ermission denied" in crash and bool(
         row.declared and row.declared.data_dir in crash

@@ -87,7 +87,9 @@ def unfinished_findings(view: ClusterView) -> Iterator[StatusFinding]:
 def _is_ended_by_hand_back(operation: Operation, situation: Situation) -> bool:
     """Return whether the operation needs a member that was handed back to the former tool."""
     if operation is Operation.SHRINK:
-        return False  # Members that joined after the adoption have to leave first.
+        # A removal stays possible, because members that joined after the adoption must leave before
+        # the hand-back can finish.
+        return False
     decision = table.decide_during(Operation.HAND_BACK, operation, is_irreversible=True)
     return Operation.HAND_BACK in situation.irreversible and decision.is_refused
 
@@ -104,7 +106,8 @@ def _update_finding(
     if operation in _OF_MEMBERS and changing:
         problem += f" for {join_words(changing)}"
     if rejoin := next((each for each in others if each.kind is RemedyKind.REJOIN), None):
-        # Repeating the same update would fail at that member.
+        # Repeating the same update would fail at the member that needs a rejoin, so advise that
+        # rejoin instead.
         remedy = Remedy(
             "it needs the rejoin of {member}, which finishes it",
             member=rejoin.member,
@@ -158,7 +161,8 @@ def _destroy_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> StatusFi
         problem += f", and {found.loss}"
         recovery = erased_members.advise_data_recovery(found, shares_stack=cluster.shares_stack)
         if decision.is_refused:
-            # The recovery finishes the destroy too, once the last copy of the data is safe.
+            # No update can undo the destroy, so advise only the recovery of the data. Its steps
+            # also finish the destroy, once the last copy of the data is safe.
             return StatusFinding(type_, problem, recovery)
         # A plain destroy gets this far only after all nodes have agreed to it, so advise finishing
         # it.
@@ -223,7 +227,8 @@ def _hand_back_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Status
     )
     type_, problem = UNFINISHED[Operation.HAND_BACK], "the hand-back has not finished"
     if not done:
-        # The interrupted member has its own finding, whose remedy undoes the hand-back.
+        # No member was handed back completely. The interrupted member has its own finding, whose
+        # remedy undoes the hand-back, so offer finishing it only as the alternative.
         return StatusFinding(type_, problem, alternative=finish)
     return StatusFinding(type_, f"{problem}: the former tool has {join_words(done)}", finish)
 

@@ -48,7 +48,10 @@ _TYPES = {LOGIN: LOGIN_REJECTED, HANDSHAKE: HANDSHAKE_FAILED, PERMISSION: WRITE_
 
 
 def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
-    """Report each kind of rejection. It is a note if the leader has renewed its lease since."""
+    """Report each kind of request that etcd has rejected: login, handshake or write.
+
+    A finding is only a note if Patroni's leader has renewed its lease since the rejection.
+    """
     if not view.rejections:
         return
     writers, is_cut_off = view.access.writers(scope.prefix), leaders.is_cut_off(scope, view)
