@@ -69,7 +69,8 @@ class Visit:
         """
         if self._request.mode != LOOK:
             self._deliver()
-        # Probe first, so that the report's test logins begin with a member that answers.
+        # Test the connections first. Members that fail are then tried last, so the report's test
+        # logins do not wait for them.
         probes = probing.probe(self._request, self._survey, self._targets[0].changes.place)
         return replace(self._report(), probes=probes)
 
@@ -130,11 +131,15 @@ class Visit:
         is_unfinished = self._outdated_paths() or any(each.error for each in self._targets)
         in_doubt = any(changes.may_have_proxies(self._request, each) for each in self._survey.ours)
         if is_unfinished and in_doubt:
-            return  # The next visit needs the former set to tell former members from proxies.
+            # Keep the old files. Their `etcdctl.env` lists the previous members, and the next run
+            # needs that list to tell whether Patroni's endpoints are replaced members or real
+            # proxies.
+            return
         for directory in (each.changes.place.directory for each in self._targets):
             if file_set.list_unused(directory):
-                # If this is Patroni's configuration directory, the deletion changes its ctime. That
-                # must not count as a change of Patroni's login.
+                # A Patroni counts as having loaded its login only while the ctimes of its
+                # configuration stay the same. If this is its configuration directory, the deletion
+                # changes that directory's ctime, so record the new times afterwards.
                 readers = (
                     each
                     for each in self._survey.ours

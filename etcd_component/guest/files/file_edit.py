@@ -42,7 +42,8 @@ def write(edit: FileEdit, *, changes_settings: bool) -> None:
                 original = edit.after._replace(text=edit.before.text)
                 safe_files.replace(copy, original, modified=min(file.stat().st_mtime, time.time()))
             if changes_settings:
-                # Touch before the edit, since this process may be killed right after it.
+                # A program that started before this timestamp counts as outdated. Touch it before
+                # the edit, because this process may be killed right after the edit.
                 _timestamp_path(real).touch()
             if is_mounted:
                 safe_files.overwrite(file, edit.after)

@@ -49,8 +49,9 @@ def opened(path: Path, *, create: bool = False) -> Iterator[Path]:
             entry = here / rest.pop(0)
             if create and not os.path.lexists(entry):
                 _check_links(path, link_owners, here)
-                # Create the directory as the link's owner. With a separate `chown`, a kill in
-                # between would leave a directory that the link is not allowed to lead to.
+                # A user's link may only lead to what that user owns, so create the directory as the
+                # link's owner. With a separate `chown`, a kill in between would leave a directory
+                # of root, which later runs would refuse.
                 owner = max(link_owners, default=0) or os.getuid()
                 with accounts.acting_as(accounts.own()._replace(uid=owner)):
                     entry.mkdir(PUBLIC_DIRECTORY)

@@ -34,6 +34,7 @@ class Loaded(NamedTuple):
     """What a Patroni process is known to have loaded."""
 
     paths: TlsPaths
+    """The paths of the TLS files that the process was started with; empty if unknown."""
     has_login: bool = False
     """Whether the process has loaded the login that its files contain now."""
     reload_is_due: bool = False
@@ -46,7 +47,8 @@ def recall(found: ProgramConfiguration, process: Process) -> Loaded:
     if is_unchanged(found.installation.config, process):
         return Loaded(paths, has_login=True)
     if not note and paths.cert and _birth_time(Path(paths.cert).parent) > process.started:
-        # The paths were edited by hand since the start, so the loaded ones are unknown.
+        # The certificate's directory is newer than the process, so the paths were edited after its
+        # start. Treat the loaded paths as unknown.
         paths = TlsPaths()
     return Loaded(paths, reload_is_due=bool(note.get("due")))
 
@@ -158,9 +160,10 @@ def _lookup_times(config: Path | None) -> set[float]:
             times.add(path.lstat().st_ctime)
             pending.add(Path(os.path.realpath(path.parent), path.readlink()))
         elif path.is_dir():
-            # Renaming a directory sets only its ctime. Adding an entry, which is harmless, sets its
-            # mtime too. Skip / and top-level directories such as /etc: they are never swapped, but
-            # an archive or an overlay may make their times differ.
+            # Detect a directory that was swapped by a rename. A rename sets only its ctime, whereas
+            # adding an entry, which is harmless, sets its mtime too. So record the ctime only if
+            # the two differ. Skip / and top-level directories such as /etc: they are never swapped,
+            # but an archive or an overlay may make their times differ.
             status = path.stat()
             if status.st_ctime != status.st_mtime and len(path.parents) > 1:
                 times.add(status.st_ctime)

@@ -25,7 +25,8 @@ def find_unusable_names(found: ProgramConfiguration, keys: str) -> Iterator[str]
     """Yield the defects of `namespace`, `scope` and `name`, which leave Patroni without keys."""
     names = {**section(found.values, ETCD3), **found.values} if found.is_patroni else {}
     for key in ("namespace", "scope", "name"):
-        # Patroni replaces an empty value at the top level by a mapping, and then fails on that.
+        # Report an empty value at the top level, because Patroni replaces it by a mapping, and then
+        # fails on that mapping.
         if key in found.values and names.get(key, key) in ("", None, [], {}):
             yield (
                 f"{found.installation.title} cannot start with an empty `{key}`."

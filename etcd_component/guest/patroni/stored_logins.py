@@ -61,15 +61,18 @@ def _probe_login(
     paths = loaded.paths if loaded.paths.cert else found.access.paths
     access = ConnectionSettings(identity.urls(request), paths, *_login(request, key, found))
     fixed = variables.get("PATRONI_ETCD3_USERNAME"), variables.get("PATRONI_ETCD3_PASSWORD")
-    # Older releases ignore these variables unless the endpoints come from one too.
+    # A login from environment variables cannot change while Patroni runs, so it counts as loaded.
+    # Require the endpoints in a variable too, because older releases of Patroni otherwise ignore
+    # the login variables.
     is_fixed = fixed == access.login and bool(variables.get("PATRONI_ETCD3_HOSTS"))
     result = StoredLogin(key, loaded.has_login or is_fixed)
     try:
         etcd_login.log_in(account, access, request.kind, key.rpartition("members/")[0])
     except errors.ApiError as error:
         if not (paths.ca and paths.cert):
-            # A Patroni that started without TLS files connects in another way, such as through a
-            # proxy.
+            # Without TLS files, Patroni connects in another way, such as through a proxy, so this
+            # failure proves nothing. Count it as a rejection only if Patroni may not have loaded
+            # the login in its files.
             is_rejected = not loaded.has_login
         elif isinstance(error, errors.PermissionDenied):
             # A denial counts as a rejection only for a user other than the client's. For the

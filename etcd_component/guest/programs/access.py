@@ -56,8 +56,8 @@ def from_section(etcd: Mapping[str, Any]) -> ConnectionSettings:
     if url := etcd.get("proxy", etcd.get("url")):
         parts = urlsplit(str(url))
         hosts, port = [str(url)], _PORT
-        # Patroni starts with the URL's login, and then replaces it by that of the section. So a
-        # login is usable only if both are the same.
+        # Patroni starts with the login in the URL, and then replaces it by `username` and
+        # `password`. If the two logins differ, treat the program as having no usable login.
         if (parts.username, parts.password) != (user, password):
             user = password = None
     elif not hosts and (host := str(etcd.get("host") or "")):

@@ -102,7 +102,7 @@ class ProgramConfiguration(NamedTuple):
 
     @property
     def cache(self) -> Path:
-        """Patroni's copy of the settings in its DCS."""
+        """The file in which Patroni keeps a copy of the settings from its DCS."""
         return self.directory("postgresql", "data_dir") / "patroni.dynamic.json"
 
     @property

@@ -146,7 +146,7 @@ def _has_used_this_cluster(request: DeliveryRequest, found: ProgramConfiguration
         if not _has_key(request, f"{keys}initialize"):
             return False  # Its database belongs to a scope that this cluster does not have.
         if not (found.dcs or is_running):
-            return True  # The delivered files were deleted.
+            return True  # It has run in this scope, and has only lost its etcd settings.
     if found.access.password:
         with contextlib.suppress(errors.ApiError):
             etcd_login.log_in(

@@ -195,7 +195,8 @@ def _installation(
         path = _flags(words).get("config") or start.environment.get("VIP_CONFIG", "")
     config = Path("/", start.directory, path) if path else None
     if request.kind == PATRONI and not process and account and not account.uid:
-        # PostgreSQL does not run as root, so the unit's command changes the user, as `su` does.
+        # The unit starts as root, but PostgreSQL cannot run as root, so the unit's command must
+        # change the user, as `su` does. Assume the client's `owner`, or else postgres.
         account = _usual_account(request)
         return Installation(PATRONI, account, unit, config=config, is_user_assumed=True)
     return Installation(request.kind, account or accounts.own(), unit, process, config)

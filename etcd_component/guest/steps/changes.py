@@ -127,8 +127,9 @@ def _has_proxies(request: DeliveryRequest, found: ProgramConfiguration) -> bool:
     """Return whether Patroni's endpoints are real proxies, which a delivery must keep."""
     if not may_have_proxies(request, found):
         return False
-    # The endpoints may instead be members that have all been replaced. An earlier delivery has then
-    # recorded them in `etcdctl.env`, or in the previous set if it was interrupted before its edit.
+    # The endpoints may instead be former members that have all been replaced. An earlier delivery
+    # has then listed them in `etcdctl.env`, or in the previous version of that file if it was
+    # interrupted. So count the endpoints as proxies only if no such file lists any of them.
     beside = Path(found.access.paths.cert).parent
     delivered = "".join(
         accounts.read_as(found.installation.account, each / placement.VARIABLES)
@@ -144,7 +145,7 @@ def _desired_file(
     if present and name in place.names[:2]:
         return present._replace(text=text, uid=file.uid, mode=file.mode | present.mode & _ALL_READ)
     if present and request.kind != PATRONI and present.uid == file.uid:
-        # An unknown program may read the file through its group or an ACL, so keep both.
+        # A client other than Patroni may read the file through its group or an ACL, so keep both.
         acl = b"" if present.mode & stat.S_IROTH else present.acl
         return present._replace(text=text, mode=file.mode | present.mode & _GROUP_READS, acl=acl)
     return file

@@ -89,7 +89,9 @@ def choose(
         if not holder:
             return place
         if is_used and not program and _is_of_sibling(request, directory, siblings):
-            break  # Two clients would keep overwriting one program's settings.
+            # The program already uses another client's directory. Refuse instead of trying the next
+            # directory, because the two clients would keep overwriting that program's settings.
+            break
     raise Refusal(
         f"{directory} has the files of {holder}. Fix: give this client another `directory` or other"
         " `hosts`, or delete that directory if nothing uses it"
@@ -171,7 +173,9 @@ def _choose_names(
     ca = directory / names.ca
     if file_set.is_linked(ca):
         return names
-    # A program whose settings the guest cannot edit keeps reading the CAs that were copied for it.
+    # Use a separate CA file if the usual one seems to belong to another tool. But if no program was
+    # found whose settings can be edited, the client keeps reading the CA file that `etcdctl.env`
+    # names. That file must then be updated, even if a `server.crt` is beside it.
     copied = access.from_variables(safe_files.read_text(directory / VARIABLES)).paths.ca
     is_needed = not found and Path(copied).name == ca.name
     is_shared = (
@@ -220,9 +224,10 @@ def _other_program(place: Placement, survey: ProgramSurvey) -> str:
 
 
 def _other_tool(place: Placement, found: ProgramConfiguration | None) -> str:
-    """Return "another tool" if the certificate there only shares the usual file name.
+    """Return "another tool" if the certificate file in `place` is not ours; else empty.
 
-    A delivered client certificate names no host, so one that does is another tool's.
+    The file is another tool's if it names a host, which a delivered client certificate never does,
+    or if Patroni uses it outside `etcd3`.
     """
     cert = Path(place.paths.cert)
     if file_set.is_linked(cert) or (place.directory / VARIABLES).exists():
@@ -274,7 +279,11 @@ def _is_used_by_patroni(request: DeliveryRequest, place: Placement) -> bool:
 
 
 def has_scope(request: DeliveryRequest, text: str) -> bool:
-    """Return whether the text of a `patroni.yml` names no keys but the client's."""
+    """Return whether the etcd key prefix in a `patroni.yml` overlaps the client's prefix.
+
+    They overlap if either begins with the other. The result is also true if the text has no
+    `namespace` or is invalid, because nothing then shows another scope.
+    """
     with contextlib.suppress(Refusal):
         values = yaml_load.load(text, "")
         keys = configuration.prefix({"scope": "/", **values}) if "namespace" in values else ""

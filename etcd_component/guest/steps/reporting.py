@@ -55,8 +55,9 @@ def describe_program(
         or vip_defect,
         overrides=_overrides(request, changes, result),
         keeps_login=_keeps_login(request, changes, result),
-        # Count a stopped vip-manager without any configuration as foreign. It has only the unit
-        # that its package installed, and does not depend on the previous login.
+        # Count a stopped vip-manager without any configuration as not belonging to this client
+        # (foreign). It has only the unit that its package installed, so it does not need the
+        # client's previous login.
         is_foreign=not (found.is_patroni or process or result.texts or found.dcs),
     )
     in_effect = found.access

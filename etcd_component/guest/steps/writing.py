@@ -113,7 +113,8 @@ def _check_members(
     account: UnixAccount, access: ConnectionSettings, former: ConnectionSettings
 ) -> None:
     failures = etcd_login.handshakes(account, access)
-    # With TLS 1.3, a refused certificate may show as a closed connection.
+    # With TLS 1.3, a refused certificate may show as a closed connection, so count that as a
+    # refusal too.
     refusals = (errors.HandshakeFailed, errors.ConnectionLost)
     urls = tuple(url for url, error in failures.items() if isinstance(error, refusals))
     for url, error in etcd_login.handshakes(account, former._replace(urls=urls)).items():

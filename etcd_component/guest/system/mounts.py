@@ -52,7 +52,8 @@ def path_seen_by(process: Process | None, path: Path) -> Path:
     with contextlib.suppress(OSError):
         if process and not Path(f"/proc/{process.pid}/ns/mnt").samefile("/proc/self/ns/mnt"):
             root = f"/proc/{process.pid}/root"
-            # An absolute link below `root` would lead back to this machine's file.
+            # An absolute link below `root` would lead back to the host's file, so resolve a link
+            # first, and look up its target below `root`.
             is_link = Path(f"{root}{path}").is_symlink()
             return Path(f"{root}{os.path.realpath(path) if is_link else path}")
     return path

@@ -69,10 +69,11 @@ def layers(installation: Installation, texts: Mapping[Path, str]) -> dict[str, d
     """Return the settings of each source, under their present names. Raises Refusal."""
     settings = [*_settings(installation, texts)]
     ignored = [
-        # Of a deprecated name and its new name that conflict, ignore one. A running process uses
-        # the new name. For a stopped one, the deprecated name shows which cluster it belongs to,
-        # because release 0.7 of this project added the new name without checking the deprecated
-        # one.
+        # If a deprecated name and its new name conflict, ignore one of them. Normally ignore the
+        # deprecated one, because a running process uses the new name. For the DCS, key and
+        # endpoints of a stopped vip-manager, ignore the new name instead: release 0.7 of this
+        # project added it without checking the deprecated one, so only the deprecated one shows the
+        # program's cluster.
         former if installation.process or new.key not in {TYPE, TRIGGER, ENDPOINTS} else new
         for former, new in _conflicts(settings)
     ]
@@ -141,7 +142,7 @@ def _parse_file(text: str, path: object) -> list[_Setting]:
         seen.add(name)
     return [
         _Setting(str(path), name, key_of(name), value, str(name).lower() in _FORMER)
-        # Of two spellings, the one with capitals wins.
+        # If a key has two spellings, vip-manager uses the one with capitals, so sort that one last.
         for name, value in sorted(values.items(), key=lambda item: not str(item[0]).islower())
         if value is not None
     ]
