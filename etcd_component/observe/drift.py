@@ -33,7 +33,7 @@ from etcd_component.status.survey import query_members, ssh_ports
 SECONDS: Final = 4.0
 """How long a preview waits for the observation, counted from the observation's start.
 
-The constants below extend this limit.
+The limit is extended for logins with OpenSSH, and for members that give no direct answer.
 """
 GRACE: Final = 0.3
 """The least time that `reports` waits, even if `SECONDS` have already passed."""
@@ -71,9 +71,9 @@ class DriftObserver:
         self._error = ""
         """Why a query failed. Unlike a timeout, it still holds at the next call of `reports`."""
         self._local_error = ""
-        """Why this machine could not ask a node. A report would blame that node."""
+        """A fault of this machine. It suppresses the reports, which would blame a node for it."""
         self.problem = ""
-        """Why nothing could be observed."""
+        """Why the last call of `reports` omitted some or all clusters; empty if it did not."""
         self._node_threads = {
             instance.name: _start_thread(self._inspect_node, instance)
             for cluster in clusters
@@ -109,7 +109,8 @@ class DriftObserver:
         self._deadline = max(self._deadline, time.monotonic() + seconds)
 
     def _wait_for(self, thread: threading.Thread) -> None:
-        # The deadline counts only while the preview waits, and other threads may extend it.
+        # Poll, because other threads may extend the deadline. The deadline applies only while
+        # `reports` is waiting, so until then wait without a limit.
         while thread.is_alive() and not (self._is_awaited and time.monotonic() >= self._deadline):
             thread.join(_POLL_SECONDS)
 
@@ -118,7 +119,8 @@ class DriftObserver:
         self._directory.cleanup()
 
     def _with_facts(self, observation: Observation) -> Observation:
-        # Members that leave are not in the inventory, so their nodes were not inspected.
+        # Omit the members that leave. They are not in the inventory, so their nodes were not
+        # inspected, and must not be reported as timed out.
         facts = {
             member.name: self._facts.get(member.name, _TIMED_OUT)
             for member in observation.cluster.members
@@ -146,7 +148,7 @@ class DriftObserver:
             self._facts[instance.name] = str(error)
         except OSError as error:
             # This thread may outlive the deadline, and `clean_up` may have removed the key
-            # directory meanwhile.
+            # directory meanwhile. Record the error instead of letting the thread crash.
             self._facts[instance.name] = error.strerror or str(error)
 
     def _query_clusters(self, previous: StackRecord) -> None:
@@ -198,8 +200,8 @@ class DriftObserver:
             if peer.name in self._node_threads:
                 self._wait_for(self._node_threads[peer.name])
         inspected = {each.name: self._facts.get(each.name, "") for each in cluster.members}
-        # A busy node omits the links that it has not probed in time, so such a peer may still reach
-        # the member.
+        # A busy node omits the links that it has not tested in time. Such a peer may still reach
+        # the member, so use it if no peer is known to reach the member.
         untried = (
             peer
             for peer, seen in inspected.items()

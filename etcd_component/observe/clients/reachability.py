@@ -30,7 +30,8 @@ def check_removal(
     """
     voters = reachability.endpoints_before_removal(plan, removal)
     reports = _probe(plan, deliveries, tuple(voters.values()))
-    # The keys are read last, because the primary may change while a silent server is tried.
+    # Read the keys after the connection tests, because the primary may change while those tests
+    # wait for a server that does not answer.
     reading = read_scopes()
     seen = reachability.judge(plan, reading, reports, voters)
     doubt = reading.doubt if reading.error or reading.is_stale else ""

@@ -138,7 +138,8 @@ def _observe_cluster(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
         return LoginsView(skipped="a recovery waits for no database server")
     if stack.configuration.unknown:
         return LoginsView(skipped="only the update knows all arguments, and may then reload it")
-    # During an adoption, the state has no credentials for the members yet.
+    # During an adoption, the state has no credentials for the members yet, so use the keys that the
+    # adoption's inspection has read.
     inspected = stack.observed.patroni.get(plan.cluster.name) if plan.adopting else None
     keys = inspected or scopes.read_view(plan.previous, plan.cluster, with_alarms=True)
     if keys.reading.error or keys.reading.is_stale:

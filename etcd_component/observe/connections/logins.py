@@ -35,13 +35,14 @@ def problem(login: Login) -> str:
     except InspectionError as error:
         if isinstance(error.__context__, TimeoutExpired):
             return str(error)
-        if login.uses_openssh:  # Its steps run the same `ssh`, so they would fail too.
+        if login.uses_openssh:  # The update runs the same `ssh`, so report the failure.
             if shutil.which("ssh") is None:
                 raise WorkstationError(
                     "`ssh` is not installed on this machine. Fix: install OpenSSH's client"
                 ) from None
             return str(error) if failures.kind_of(str(error)) else failures.failure(str(error))
-        # Without `ssh` or an SSH agent here, Pulumi's own connection may still work.
+        # This test needs `ssh` and perhaps an SSH agent, but Pulumi's built-in client may work
+        # without them. So report a problem only if no SSH server answers.
         return "no SSH server answers" if dial.lacks_server(login) else ""
 
 

@@ -54,7 +54,8 @@ def inspect_cluster(plan: ClusterPlan, checksums: releases.Checksums) -> Inspect
     """Inspect all nodes of a cluster with a pending adoption. Raises InvalidInventory."""
     cluster, settings = plan.cluster, plan.cluster.settings
     has_begun = plan.adoption is not None and plan.adoption.has_begun
-    # The update that began the adoption may have read root's password from a node.
+    # The update that began the adoption may have read root's password from a node, so use the
+    # password in the state if the inventory has none.
     may_know = has_begun and settings.requires_login
     known = recorded_password(plan.previous, cluster) if may_know else ""
     request = InspectionRequest(

@@ -30,8 +30,9 @@ def mark_absent(plan: ClusterPlan) -> tuple[Cluster, Sequence[ObservedMember]]:
     if operations.only_removes_clients(plan):
         reached = _filter_in_parallel(_is_up, cluster.present)
         down = [each for each in cluster.present if each not in reached]
-        # The first voter deletes the users, so it cannot be left out. If it seems down, mark no
-        # instance, because the fault may be in this machine's `ssh`.
+        # The removed clients' users are deleted through the first voter's node, so that voter
+        # cannot be left out. If it seems down, mark no instance, because the fault may be in this
+        # machine's `ssh`.
         return (
             unreachable.mark_absent(cluster, down) if cluster.voters[0] in reached else cluster
         ), ()

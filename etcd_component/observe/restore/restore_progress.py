@@ -45,7 +45,8 @@ def with_progress(plan: ClusterPlan, directory: Path) -> tuple[Cluster, Collecti
     seed = wanted.survivor or plan.restore.begun_at or serving
     known = replace(wanted, seed=seed, done_on=tuple(done), last_on_nodes=highest)
     if seed in done:
-        known = replace(known, keys=())  # No backup is read.
+        # The seed has restored the backup, so it needs no decryption keys.
+        known = replace(known, keys=())
     return replace(cluster, settings=replace(cluster.settings, restore=known)), answered - {*done}
 
 

@@ -46,7 +46,8 @@ class FoundBackup:
         age = how_old(self.found_at - entry.taken)
         keys = "" if entry.keys is None else f", {entry.keys:,} keys"
         version = f", written by etcd {entry.version}" if entry.version else ""
-        # The name of a backup has its revision and its time, and the summary spells them out.
+        # Print the revision and the time only for kept data, because a backup's name already has
+        # both.
         is_backup = BackupName.parse(entry.name) is not None
         state = "" if is_backup else f"revision {entry.revision:,} of {format_utc(entry.taken)}, "
         place = f"{entry.name} in {entry.where}, found by {self.instance}"
@@ -104,7 +105,8 @@ def locate(plan: ClusterPlan, directory: Path) -> tuple[Cluster, FoundBackup] | 
         backup=wanted.backup and chosen.entry.name,
         kept=wanted.kept and chosen.entry.name,
         seed=chosen.instance,
-        # No node gets a private key that it does not need.
+        # Pass on only the private keys that can decrypt this backup, so that no node gets a key
+        # that it does not need.
         keys=tuple(key for key in wanted.keys if key.recipient in chosen.entry.recipients),
     )
     return replace(cluster, settings=replace(cluster.settings, restore=located)), chosen
