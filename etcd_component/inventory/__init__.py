@@ -60,7 +60,10 @@ class Configuration:
     runbook_url: str = RUNBOOK_URL
     """The page that alerts link to."""
     unknown: tuple[str, ...] = ()
-    """The arguments whose values are not known yet. Such a configuration is only for a preview."""
+    """The paths of the arguments that are Pulumi Outputs without a value yet.
+
+    If there are any, the configuration has assumed values, and is fit only for a preview.
+    """
     placeholders: tuple[str, ...] = ()
     """The `unknown` arguments that got a made-up value, because the state has no earlier value."""
     checksums: releases.Checksums = field(

@@ -63,15 +63,18 @@ class BuildContext:
     base: Path = field(default_factory=Path)
     """The directory that relative paths of the inventory start from."""
     is_valid: bool = True
-    """False if a setting is invalid. No login is looked up then, since it might be wrong."""
+    """False if a stack setting is invalid.
+
+    No SSH login is looked up then, because the lookup might use the wrong settings.
+    """
     runbook_url: str = RUNBOOK_URL
     """The page that alerts link to."""
     has_monitor: bool = False
-    """Whether the stack has a monitor; nodes then open the port of their metrics."""
+    """Whether the stack has a monitor. If so, nodes open their exporter port by default."""
     previous: StackRecord = field(default_factory=lambda: UNAVAILABLE, repr=False)
     """The record of the last update, from which clusters keep their version and their CA."""
     needs_ca: bool = True
-    """False if the caller needs no valid CA. An expired external CA is then only a warning."""
+    """Whether an expired external CA can be an error. If False, it is only a warning."""
     knows_ca: bool = True
     """False if a preview does not know the external CA's real certificate or key.
 
@@ -80,7 +83,10 @@ class BuildContext:
     offline: bool = False
     """True under Pulumi's test mocks: files need not exist, and no login is looked up."""
     derived_keys: dict[str, AgeKey] = field(default_factory=dict, repr=False)
-    """A cache of this load's age keys by passphrase, since clusters often share one."""
+    """A cache of the key pairs that encrypt backups (with the tool age), by passphrase.
+
+    Deriving a pair from its passphrase is slow, and clusters often share a passphrase.
+    """
 
     def age_key(self, passphrase: str | None) -> AgeKey | None:
         """Return the key pair derived from a passphrase; None if there is no passphrase."""
@@ -400,7 +406,7 @@ def parse_value(key: str, text: str | None) -> Any | None:
         return json.loads(text) if key in OBJECTS else text
     except (ValueError, RecursionError):
         log_ignored()
-        return text  # The key's reader reports that it is not a mapping.
+        return text  # Return the text, which `KEYS[key]` later refuses as not a mapping.
 
 
 _EXCLUSIVE: Final = (("inventory", "inventoryFile"), ("sshPrivateKey", "sshPrivateKeyFile"))
@@ -421,11 +427,11 @@ class StackSettings:
     inventory: Mapping[Any, Any] | None = None
     inventory_file: Path | None = None
     monitor: Located | None = None
-    """The mapping `etcd_monitor`."""
+    """The setting `etcd:etcd_monitor`, whose fields are not validated yet; None if unset."""
     drift: bool = True
-    """Whether a preview reports drift."""
+    """Whether a preview reports drift: differences between the nodes and Pulumi's state."""
     secrets: Located | None = field(default=None, repr=False)
-    """The mapping `secrets`."""
+    """The setting `etcd:secrets`: the secrets of an inventory file, by cluster name."""
     site_secrets: Located | None = field(default=None, repr=False)
     """The site file's `secrets`, even if the stack's own mapping replaces it."""
     vars_folders: bool = True
@@ -441,10 +447,11 @@ def parse_settings(
     stack: str = "",
     **context: Any,
 ) -> StackSettings:
-    """Parse the settings of a stack and its site file. Invalid ones are reported and left out.
+    """Return the stack's settings, with defaults from the site file that `ETCD_SITE` names.
 
-    `context` has the fields of `BuildContext` that are not settings. `stack` is the name of the
-    stack whose own inventory is loaded, if there is one.
+    Invalid settings are reported to `diagnostics` and left out. `boot_seconds` is the default of
+    `sshBootTimeout`. `stack` is the stack's name, which is needed only to suggest the command that
+    asks for unknown host keys. `context` has further fields for the returned `BuildContext`.
     """
     _check_stack_keys(get, environ, diagnostics)
     site = _read_site_file(environ, diagnostics)

@@ -29,7 +29,10 @@ from etcd_component.inventory.values import Foreign
 from etcd_component.text.input_text import decode
 
 _TEXTS: Final = SECRET_SETTINGS | {"sshUser"}
-"""Settings in which even `+5` and `True` are text. Pulumi passes them as `5` and `true`."""
+"""The settings that are always text, so that even `+5` and `True` must stay as written.
+
+Pulumi would pass those two as `5` and `true`.
+"""
 _DATE: Final = re.compile(r"(\d{4})-(\d\d?)-(\d\d?)(?:(?:[Tt]| +)(\d\d?):(\d\d?):(\d\d?)\b.*)?")
 _NULLS: Final = frozenset({"", "~", "null", "Null", "NULL"})
 _BOOLEANS: Final = frozenset({"true", "True", "TRUE", "false", "False", "FALSE"})
@@ -230,7 +233,8 @@ def _read_like_pulumi(text: str) -> Hashable:
         return (text.lower(),)
     if date := _DATE.fullmatch(text):
         return tuple(int(part or 0) for part in date.groups())
-    with expecting(ValueError, OverflowError):  # An address or a version is not a number.
+    # An address or a version also begins with a digit, but fails to parse and so stays text.
+    with expecting(ValueError, OverflowError):
         return _parse_go_number(text) if re.match(r"[-+]?\.?[0-9]", text) else text
     return text
 

@@ -24,7 +24,7 @@ from etcd_component.text.words import join_words
 _Path = tuple[str, ...]
 _Shape = Mapping[str, "_Shape | Declaration"]
 _ANY: Final = "*"
-"""Stands for the name of an entry."""
+"""The key in `_SHAPE` that matches any name of a user, client or backup destination."""
 _SETTING: Final = "etcd:secrets"
 
 
@@ -266,8 +266,8 @@ def _is_set(key: str, value: Any) -> bool:
     """Return whether an entry of `etcd:secrets` sets anything.
 
     An empty mapping counts as unset, because `pulumi config rm --path` leaves such mappings behind.
-    A key such as `passphrase:x` counts as set even without a value: it is a secret that lacks the
-    space after its colon.
+    A key such as `passphrase:x` is a secret that lacks the space after its colon. It counts as set
+    even without a value, so that the mistake is reported.
     """
     if isinstance(value, Mapping):
         return any(_is_set(*entry) for entry in value.items())

@@ -19,7 +19,7 @@ from etcd_component.state.records.stack import StackRecord
 
 PLACEHOLDER: Final = "not-known-before-the-update"
 _IDENTITY: Final = "AGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQ8H00W3"
-"""An age private key that is all zeros."""
+"""An all-zero age private key, which is the placeholder for an unknown one."""
 _TARGET: Final = {
     **{name: argument.declaration.example for name, argument in TARGET.arguments.items()},
     **dict.fromkeys(
@@ -31,7 +31,7 @@ _TARGET: Final = {
     "host": f"backup{PLACEHOLDER_DOMAIN}",
     "url": f"https://backup{PLACEHOLDER_DOMAIN}",
 }
-"""The placeholder for each field of a backup target."""
+"""The placeholder for each field of a backup destination (a target)."""
 _IDENTIFYING: Final = re.compile(
     rf"(nodes\[\d+\]\.)?(address|{LOGIN})|ssh\..*|host|listen|ca_cert|ca_key|root_password"
 )
@@ -40,9 +40,9 @@ _IDENTIFYING: Final = re.compile(
 def is_left_open(place: str) -> bool:
     """Return whether resources get this input as unknown, even if the state has its last value.
 
-    That holds for all inputs except those that identify a machine or the cluster. Changing such an
-    input needs different resources, and a saved plan must list its resources; see
-    `plan.engine.saved_plan`.
+    That holds for all inputs except those that identify a machine or the cluster. Those inputs
+    decide which resources exist, and a saved plan (`pulumi preview --save-plan`) must list its
+    resources, so their recorded values are used. See `plan.engine.saved_plan`.
     """
     return not _IDENTIFYING.fullmatch(place)
 
@@ -58,11 +58,18 @@ class Assumptions:
 
     previous: StackRecord
     for_resources: bool = False
-    """Whether each input that `is_left_open` gets a placeholder instead of its recorded value."""
+    """Whether the values are for the resources that the preview registers, not for the review.
+
+    If so, each input for which `is_left_open` is true gets a placeholder, even if the state has its
+    last value.
+    """
     placeholders: set[str] = field(default_factory=set)
     """The paths of the arguments that got a placeholder instead of a recorded value."""
     filled: set[str] = field(default_factory=set)
-    """The paths of all arguments that got a value, such as `nodes[0].address`."""
+    """The paths of all unknown arguments that got a recorded value or a placeholder.
+
+    An example of a path is `nodes[0].address`.
+    """
 
     def _may_use_recorded(self, place: str) -> bool:
         return not (self.for_resources and is_left_open(place))
@@ -98,7 +105,7 @@ class Assumptions:
         self._fill_zones(name, values)
         self._fill_ca(name, values)
         self._fill_cert_names(name, values)
-        # The state has only a digest of this URL, so there is no recorded value to use.
+        # The state has only a digest of this URL, so always use a placeholder.
         self._fill(values, "archive_url", None, f"https://archive{PLACEHOLDER_DOMAIN}/etcd.tar.gz")
         self._fill_backup(name, values)
         self._fill_proxy(name, values)
@@ -201,12 +208,15 @@ class Assumptions:
             settings = replace(settings, root_password=password)
         backup = settings.backup
         if "backup.passphrase" in self.filled and backup and backup.key:
-            # The state has only the passphrase's public key, as the last recipient.
+            # The state does not have the passphrase, only the public key derived from it, which is
+            # the last recipient. So reuse that public key, with a placeholder as the private key.
             recipients = self.previous.cluster(name).installed_backup.get("recipients", ())
             key = AgeKey(PLACEHOLDER, PLACEHOLDER)
             is_recorded = recipients and recipients[-1] not in backup.recipients
             if is_recorded and self._may_use_recorded("backup.passphrase"):
-                if settings.restore is None:  # A restore needs the private key.
+                # A restore needs the private key, so with a restore the passphrase still counts as
+                # a placeholder.
+                if settings.restore is None:
                     self.placeholders.remove("backup.passphrase")
                 key = replace(key, recipient=recipients[-1])
             settings = replace(settings, backup=replace(backup, key=key))

@@ -64,9 +64,10 @@ def load_arguments(
     """Load the arguments of the cluster `name`. Raises InvalidInventory with all errors.
 
     `values` are `EtcdClusterArgs` as dicts and lists, with UNKNOWN for what is not known yet.
-    `offline` is for mocks: no file is read, no program is run, and no login is looked up. `get`
-    returns the stack's `etcd:` settings, which do not apply and so get a warning. With
-    `for_resources`, most unknown inputs get a placeholder even if the state has their last value.
+    `offline` is for Pulumi's test mocks: no file is read, no program is run, and no login is looked
+    up. `get` returns the stack's `etcd:` settings. They do not apply to arguments, and are read
+    only to warn of them. With `for_resources`, most unknown inputs get a placeholder even if the
+    state has their last value.
     """
     load = _Load(CLUSTER, values, environ, previous, offline=offline)
     values = load.values
@@ -186,9 +187,12 @@ class _Load:
         offline: bool,
     ) -> None:
         self.own = Diagnostics()
-        """Errors that only arguments can have."""
+        """The errors of the checks that only arguments go through, such as of their structure."""
         self.shared = Diagnostics()
-        """Errors and warnings of the inventory's validation, still with inventory locations."""
+        """The errors and warnings of the validation that arguments share with an inventory.
+
+        The errors name inventory locations, which `build_configuration` converts to argument paths.
+        """
         self._tree = TreeReader(self.own, offline)
         self.values: dict[str, Any] = self._tree.read(shape, values)
         if not self._tree.is_usable:
@@ -204,8 +208,8 @@ class _Load:
             context,
             login_settings=replace(context.login_settings, is_personal=is_personal, **keys or {}),
             is_valid=context.is_valid and keys is not None,
-            # A site file may name an inventory and a monitor, but neither applies to a component's
-            # arguments.
+            # The file of shared defaults (`ETCD_SITE`) may name an inventory file and a monitor.
+            # Neither applies to a component's arguments, so reset what follows from them.
             base=Path.cwd(),
             has_monitor=False,
         )
@@ -346,6 +350,5 @@ def _argument_path(location: str) -> str:
     starts = rf"etcd:|{_GROUP}\.vars\.|{_MONITOR}\.|(nodes\[\d+\]\.)address\."
     if match := re.fullmatch(rf"(?:{starts})(\w+)", location):
         return (match[1] or "") + argument_name(match[2])
-    # An inventory counts the permissions of a role from 1, but the index of an argument starts at
-    # 0.
+    # An inventory counts the permissions of a role from 1, but a Python list from 0, so subtract 1.
     return re.sub(r"^(roles\..*)\[(\d+)\]", lambda at: f"{at[1]}[{int(at[2]) - 1}]", location)

@@ -30,11 +30,14 @@ class Argument:
     declaration: Declaration
     is_required: bool = False
     is_input: bool = False
-    """Whether its value, or items of its list, may be unknown during a preview."""
+    """Whether the value, or items of its list, may be Outputs that a preview does not know yet."""
     shape: "Shape | None" = None
-    """The class of its value, or of the entries of its `containers`."""
+    """The argument class of the value, or of its entries if it is a list or map; else None."""
     containers: tuple[Container, ...] = ()
-    """The nesting, outermost first. For example, roles are a map of lists of permissions."""
+    """The lists and maps around the entries of class `shape`, outermost first.
+
+    For example, roles are a map of lists of permissions.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,7 +64,8 @@ def _define_shape(
 ) -> Shape:
     """Define a class of arguments and add it to `SHAPES`.
 
-    `required` and `inputs` are regular expressions for argument names. Every secret is an input.
+    `required` and `inputs` are regular expressions for argument names. `inputs` matches the
+    arguments that may be unknown during a preview, as every secret may be too.
     """
     arguments = {}
     for declaration in declarations:

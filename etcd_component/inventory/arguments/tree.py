@@ -33,7 +33,10 @@ UNKNOWN: Final = UnknownArgument.VALUE
 """The stand-in for an output of a resource that has yet to be created or updated."""
 
 _OWN: Final = frozenset(shape.name for shape in (CLUSTER, NODE, SSH, MONITOR))
-"""The classes whose structure is checked here. The inventory's readers check the others."""
+"""The argument classes whose structure `TreeReader` checks.
+
+The other classes are checked later, by the code that also reads an inventory.
+"""
 
 
 @dataclass(slots=True)
@@ -42,13 +45,19 @@ class TreeReader:
 
     diagnostics: Diagnostics
     offline: bool
-    """Whether None counts as UNKNOWN for inputs. Mocks give None for undefined outputs."""
+    """Whether the program runs under Pulumi's test mocks.
+
+    Mocks give None for an undefined output, so None then counts as UNKNOWN for inputs.
+    """
     unknown: list[str] = field(default_factory=list)
     """The paths of the inputs that are UNKNOWN."""
     empty: list[str] = field(default_factory=list)
     """The paths of the entries that are None, such as `clients.app`. They are left out."""
     is_usable: bool = True
-    """False if a part is unreadable. Validation then stops, as it would report false errors."""
+    """False if an argument has the wrong structure, or is UNKNOWN where that is not allowed.
+
+    The load then stops early, because further validation would report false errors.
+    """
 
     def read(self, shape: Shape, given: Any, place: str = "") -> Any:
         """Return the arguments of one class as a dict. Report UNKNOWN where it is not allowed."""
@@ -142,7 +151,7 @@ class TreeReader:
                 for index, item in enumerate(value)
             ]
         if isinstance(value, float) and value.is_integer():
-            return int(value)  # Pulumi's protocol has no integers.
+            return int(value)  # Pulumi passes integers as floats, so convert them back.
         if isinstance(value, str) and ("{{" in value or "{%" in value):
             return Verbatim(value)
         return os.fspath(value) if isinstance(value, os.PathLike) else value

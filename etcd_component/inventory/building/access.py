@@ -33,7 +33,7 @@ A larger number could never fit into `MAX_COMMAND_BYTES`.
 MAX_COMMAND_BYTES: Final = 130_000
 """The size limit of the one command line that declares all roles and users.
 
-Linux passes at most 128 KiB to the login shell.
+The command runs on a node over SSH, and Linux passes at most 128 KiB to the login shell.
 """
 _MAX_HINTS: Final = 20
 """The number of errors after which role names are no longer suggested.

@@ -1,4 +1,7 @@
-"""Reads `etcd_backup` and `etcd_restore` into the model's `Backup` and `Restore`."""
+"""Reads `etcd_backup` and `etcd_restore` into the model's `Backup` and `Restore`.
+
+A "target" is a destination for backups: a directory, an S3 bucket or an SFTP server.
+"""
 
 import re
 from collections.abc import Mapping
@@ -127,7 +130,8 @@ def _complete_s3(fields: dict[str, Any], location: str, diagnostics: Diagnostics
     """Take the region from an endpoint of AWS, and check the fields against each other."""
     url, bucket = fields.get("url", ""), fields.get("bucket")
     if amazon := s3_endpoint.parse(url):
-        # A VPC endpoint accepts any first label, so that label need not be a bucket.
+        # Refuse a host name that begins with a bucket. A VPC endpoint (`private`) is exempt: it
+        # accepts any first label, so that label need not be a bucket.
         if amazon.bucket and not amazon.private:
             diagnostics.error(
                 f"{location}.url",

@@ -44,11 +44,17 @@ class InstanceBuilder:
     location: str
     instance: Instance
     login_options: Mapping[str, Any] | None
-    """Arguments of `LoginSettings.login`; None if one of them is invalid."""
+    """The arguments for `LoginSettings.login`, which looks up the SSH login.
+
+    None if no lookup is to be made, as when one of the host's SSH variables is invalid.
+    """
     vars: Vars = field(default_factory=dict)
     """All variables that apply to the host, including those of its groups."""
     ssh_host: str = ""
-    """The host that SSH connects to, after any `HostName`; empty if no login was looked up."""
+    """The host that SSH connects to, after `HostName` in `~/.ssh/config` is applied.
+
+    Empty if no login was looked up.
+    """
 
 
 @dataclass(slots=True)
@@ -176,8 +182,8 @@ def _build_settings(
     if "archive_file" in values:
         values["archive_file"] = str(context.resolve(values["archive_file"]))
     settings = Settings(**values)
-    # Adopted members keep their binaries, so a missing checksum is no error here. `plan` refuses to
-    # add a member without one.
+    # The members of a cluster that the stack takes over keep their binaries, so discard the error
+    # about a missing checksum. `plan` refuses to add a member while the checksum is missing.
     is_adopted = default_version.is_adopted(name, settings, context)
     checksum_errors = Diagnostics() if is_adopted else diagnostics
     checksums = _checksums(location, settings, vars_, context, checksum_errors)
@@ -329,14 +335,15 @@ def _build_instance(
     with diagnostics.at(host.location):
         node_address = address(host.key)
         login_options = context.pop_login_options(ssh_host(host.key), values)
-        # `look_up_logins` completes this login later, except for a lost machine.
+        # Start with a login without keys. `look_up_logins` adds them later, unless the machine is
+        # lost.
         given = context.login_settings.declared_login(login_options)
         bare = ssh.Login(given.host, given.port, given.user, transport=given.transport)
         node = Node(node_address, bare)
         instance = Instance(cluster=cluster, node=node, **values)
         if context.has_monitor and "exporter_port" not in values:
-            # Two clusters on one machine have different peer ports, so their exporter ports differ
-            # too.
+            # Derive the default from the peer port, so that two clusters on one machine get
+            # different exporter ports.
             instance = replace(instance, exporter_port=min(instance.peer_port + 1, MAX_PORT))
         valid_options = login_options if login_is_valid else None
         return InstanceBuilder(host.location, instance, valid_options, vars_)

@@ -48,7 +48,7 @@ def is_adopted(cluster: str, settings: Settings, context: BuildContext) -> bool:
 def with_recorded_checksums(cluster: str, context: BuildContext) -> BuildContext:
     """Return the context with the state's checksums of the running release added.
 
-    `checksumsFile` may have stopped listing that release.
+    The cluster can then keep that release, even if `checksumsFile` has stopped listing it.
     """
     kept = context.previous.cluster(cluster).release
     if kept is None or not kept.checksums:
@@ -58,7 +58,7 @@ def with_recorded_checksums(cluster: str, context: BuildContext) -> BuildContext
         kept.version in releases.second_hand_sources()
         and known == releases.published_checksums()[kept.version]
     ):
-        # The user may have built the running archive. If its recorded checksums differ from those
-        # in the project's table, keep the recorded ones.
+        # The project's checksums of this release are not from etcd's own SHA256SUMS, and the user
+        # may have built the running archive. So prefer the state's checksums if they differ.
         known = known if kept.checksums.items() <= known.items() else None
     return replace(context, checksums={**context.checksums, kept.version: known or kept.checksums})

@@ -225,7 +225,8 @@ def _read_fields(located: Located, diagnostics: Diagnostics) -> dict[str, Any]:
             fix = hint(name, FIELDS, f"the fields are {', '.join(FIELDS)}")
             diagnostics.error(location, "unknown field", fix)
         elif seen.setdefault(name, Located(value, location)).value != value:
-            # Ansible has two names for this variable, and both are set, to different values.
+            # The variable is set under both of its Ansible names, to different values, so report
+            # the conflict.
             problem = f"{seen[name].location} has another value"
             diagnostics.error(location, problem, "keep only one of them")
         else:

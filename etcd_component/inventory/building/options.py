@@ -52,13 +52,13 @@ _MANAGED: Final = MappingProxyType(
         "discovery-srv-name": _DECLARED_MEMBERS,
     }
 )
-"""Keys that cannot be set, with the reason."""
+"""The etcd keys that `etcd_options` must not set, each with the reason for the error message."""
 
 
 _RENAMED: Final = MappingProxyType(
     {"experimental-snapshot-catch-up-entries": "snapshot-catchup-entries"}
 )
-"""Keys of 3.5 whose later name differs by more than the prefix `experimental-`."""
+"""The later name of each etcd 3.5 key that changed by more than losing `experimental-`."""
 
 _GATE_OF: Final = MappingProxyType(
     {
@@ -70,7 +70,7 @@ _GATE_OF: Final = MappingProxyType(
         "experimental-txn-mode-write-with-shared-buffer": "TxnModeWriteWithSharedBuffer",
     }
 )
-"""Keys that became feature gates."""
+"""The feature gate that replaces each of these etcd keys in later versions."""
 
 GATES: Final = "feature-gates"
 SOCKET_OPTIONS: Final = ("reuse-address", "reuse-port")

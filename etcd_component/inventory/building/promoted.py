@@ -28,7 +28,7 @@ def as_option(row: Parameter, value: Any, minor: str) -> dict[str, Any]:
     if not options.exists(row.key, minor):
         raise InvalidValue(f"etcd {minor} has no option {row.key}", "delete it")
     written = row.type.to_yaml(value)
-    # Without its unit, a duration would be in nanoseconds.
+    # Append the parameter's unit, because `options.read` takes a bare number for nanoseconds.
     return options.read(row.key, f"{written}{row.type.unit}" if row.type.unit else written, minor)
 
 

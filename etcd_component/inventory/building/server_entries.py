@@ -31,11 +31,11 @@ class ServerEntry:
 
     location: str
     host: str
-    """The host as written, because an alias in `~/.ssh/config` may have capitals."""
+    """The host as written. It is not lower-cased, because an SSH alias may have capitals."""
     options: Mapping[str, Any] = field(repr=False)
-    """Arguments of `LoginSettings.login`."""
+    """The arguments for `LoginSettings.login`, which looks up the server's SSH login."""
     has_own_login: bool = False
-    """Whether `hosts` itself says how to log in."""
+    """Whether the entry in `hosts` has SSH settings of its own, such as `ansible_user`."""
 
     @property
     def address(self) -> str:
@@ -128,7 +128,7 @@ def _split(item: Mapping[Any, Any]) -> tuple[Any, dict[Any, Any]]:
         return values.require_plain(body.pop("address")), body
     if len(item) == 1:
         ((key, login),) = item.items()
-        # Pulumi passes a missing value as an empty text.
+        # Pulumi passes a missing value as an empty string, so treat that like None.
         if login in (None, "") or isinstance(login, Mapping):
             return key, dict(login or {})
     raise InvalidValue(

@@ -68,7 +68,8 @@ def build_nodes(
             words = "the server {address} gets no files: {problem}. Fix: {fix}"
             diagnostics.warn(Text(words, address=entry.address, problem=problem, fix=fix))
         elif login.lacks_host_key:
-            # Even inspecting a server sends it the client's secrets, so it needs a pinned host key.
+            # Even inspecting a server sends it the client's secrets. So block all connections to
+            # the server until its host key is pinned in the state.
             server = server.with_obstacle(*_NOT_PINNED)
         servers.append(server)
     return tuple(servers)

@@ -14,7 +14,8 @@ DEMOTION_ACCEPTED: Final = "demotion-accepted"
 _KUBERNETES_HISTORY: Final = 600 * 10**9
 """The history that Kubernetes needs, in nanoseconds.
 
-Every five minutes, an API server compacts what is older than five minutes.
+Every five minutes, an API server compacts what is older than five minutes, so it relies on up to
+ten minutes of history.
 """
 
 

@@ -289,7 +289,9 @@ def advice(builder: ClusterBuilder) -> Iterator[str]:
         yield vulnerability
     yield from option_advice.warnings(settings.options, settings.minor, builder.option_path)
     yield from client_advice.warnings(settings)
-    if not builder.is_adopted:  # Adopted members may still have RSA keys.
+    # The members of a cluster that the stack took over may still have RSA keys, so skip the warning
+    # about ECDSA cipher suites for them.
+    if not builder.is_adopted:
         yield from option_advice.cipher_suite_warnings(settings.options)
     if not nanoseconds(settings.compaction_retention):
         yield Text(

@@ -30,9 +30,10 @@ _USUAL: Final = {
     MONITOR_DATA: "a monitor's metrics by default",
     backup.DIRECTORY: "backups by default",
 }
-"""The directories that this program uses only with some settings.
+"""The default directories of the monitor and of backups, with what is kept there.
 
-Another stack or a later update may have such settings, so an overlap gets a warning.
+This stack may not use them, but another stack or a later update may. So an overlap gets a warning
+instead of an error.
 """
 _FIX: Final = "use a separate directory, such as /data/etcd"
 

@@ -67,7 +67,8 @@ def examine(
     """
     try:
         bundle = x509.load_pem_x509_certificates(cert.encode())
-        # cryptography parses a certificate only when its fields are read.
+        # The library `cryptography` parses a certificate only when its fields are read, so read
+        # them here to catch the errors.
         for certificate in bundle:
             _ = certificate.subject, certificate.extensions, certificate.public_key()
     except (ValueError, TypeError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
@@ -107,7 +108,8 @@ def _signer(bundle: Sequence[x509.Certificate], key: str) -> x509.Certificate | 
     try:
         public = serialization.load_pem_private_key(key.encode(), password=None).public_key()
     except (ValueError, TypeError, AttributeError):
-        # Also raised for encrypted keys and unknown types.
+        # An encrypted key or an unknown key type raises these too, so the fix mentions the
+        # passphrase.
         fix = "use PEM without a passphrase, as printed by `openssl pkey -in FILE`"
         return CaProblem("the key cannot be read", fix, _KEY)
     except UnsupportedAlgorithm:

@@ -32,9 +32,10 @@ _INSTEAD_OF_SECRET: Final = re.compile(
 """A whole secret that is a variable, a placeholder, a reference to a vault, or ciphertext."""
 _SECRETS: Final = frozenset({*(each.name for each in DECLARED), *SECRET_SETTINGS, "access_key"})
 _DECIMAL: Final = re.compile(r"[1-9][0-9]{17,}")
-"""A serial number that looks decimal.
+"""A serial number that looks decimal, because it has 18 or more digits and no letter.
 
-Of random serial numbers with 18 hexadecimal digits, only one in 4,700 has no letter.
+A false match is rare: of random serial numbers with 18 hexadecimal digits, only one in 4,700 has no
+letter.
 """
 
 

@@ -33,9 +33,10 @@ _OVERRIDDEN_BY: Final = {
 _INHERITED: Final = frozenset(
     name for name, row in PARAMETERS.items() if row.level is Level.EITHER and "etcd_" in name
 ) - {"etcd_init", "etcd_repair"}
-"""The parameters that a host may override, except those that have their own warning.
+"""The parameters for which `_warn_of_overridden` warns if all members override the group's value.
 
-The `ansible_*` variables are left out, because hosts outside the cluster may inherit them.
+`etcd_init` and `etcd_repair` have their own warnings. The `ansible_*` variables are left out,
+because hosts outside the cluster may inherit them.
 """
 _HOURS: Final = 24
 
@@ -92,7 +93,9 @@ def _warn_of_skipped_repairs(cluster: ClusterBuilder, diagnostics: Diagnostics) 
     try:
         number = parameters.read(PARAMETERS["etcd_repair"], shared.value)
     except InvalidValue:
-        return  # Every host has its own number, or this would have been an error.
+        # The group's value is invalid but caused no error, so every host overrides it. There is no
+        # number to compare with.
+        return
     for each in cluster.instances:
         if each.instance.repair < number and not each.instance.lost:
             diagnostics.warn(
@@ -188,8 +191,9 @@ def _unused_certificate_parameters(cluster: ClusterBuilder) -> Iterator[tuple[st
         yield from ((name, reason) for name in ("etcd_ca_cert", "etcd_ca_key"))
     numbers = [each for each in settings.authorities if isinstance(each, int)]
     days = {cluster.previous.pki.ca(number).hours // _HOURS for number in numbers}
-    # Validation refuses an etcd_ca_days below etcd_cert_days. So with long-lived certificates the
-    # user has to set etcd_ca_days, even if no new CA is generated.
+    # Validation refuses an etcd_ca_days below etcd_cert_days. With long-lived certificates the user
+    # therefore has to set etcd_ca_days even if no new CA is generated, so do not advise deleting it
+    # then.
     is_needed = settings.cert_days > PARAMETERS["etcd_ca_days"].default
     if days.isdisjoint({0, settings.ca_days}) and not is_needed:
         yield "etcd_ca_days", "only a CA that is yet to be generated gets it. Delete it until then"

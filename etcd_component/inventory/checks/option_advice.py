@@ -139,7 +139,7 @@ def _disabled_feature_warnings(
 def cipher_suite_warnings(configured: Mapping[str, Any]) -> Iterator[str]:
     """Yield a warning if no cipher suite works with a member's ECDSA key.
 
-    The checks before an update also refuse some of these configurations.
+    This only warns. `plan.pki.cipher_suites` refuses some of these configurations before an update.
     """
     suites = configured.get("cipher-suites", ())
     if suites and "_ECDSA_" not in str(suites) and not [*_start_failures(configured)]:

@@ -24,7 +24,7 @@ def check(settings: Settings, vars_: Vars, diagnostics: Diagnostics, *, is_adopt
         name in vars_ and getattr(settings, PARAMETERS[name].field) is None
         for name in ("etcd_ca_trusted", "etcd_ca_signing")
     ):
-        return  # One of the two is invalid, which has already been reported.
+        return  # One of the two is invalid and was already reported, so skip the checks.
     trusted, signer = settings.authorities, settings.signer
     names = ", ".join(str(authority) for authority in trusted)
     if len(settings.ca_trusted or ()) > 1 and settings.ca_signing is None:

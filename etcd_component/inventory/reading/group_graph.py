@@ -25,7 +25,10 @@ _SHOWN_GROUPS: Final = 8
 _Rank = tuple[int, int, str]
 """The depth, priority and name of a group. The variables of the highest-ranked group win."""
 _Ranked = dict[tuple[bool, str], tuple[_Rank, Located]]
-"""The winning variables, by whether they are from `group_vars`, and by name."""
+"""The winning value of each variable, with the rank of the group that sets it.
+
+The key is the pair (whether the variable is from `group_vars`, its name).
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,9 +115,9 @@ class Graph:
         """
         keys = [*map(str, body)] if isinstance(body, Mapping) else []
         is_host = "etcd_seq" in keys
-        # An existing inventory may have a host with the name of a parameter that was added in a
-        # later release. So a host with variables counts as a misplaced parameter only if its name
-        # is in `RESERVED`, which omits those newer names.
+        # Decide which names count as a misplaced parameter. A host in an existing inventory may
+        # have the name of a parameter that a later release added. So compare a host that has
+        # variables only with `RESERVED`, which omits those newer names.
         names = variables.RESERVED if role == "host" and keys else variables.NAMES
         if name in names and body not in (None, {}) and variables.NAMES.isdisjoint(keys):
             fix = "move it below the vars of a group, or indent it below a host"
@@ -169,7 +172,8 @@ class Graph:
         if existing := node.hosts.get(name):
             vars_ = dict(existing.vars)
             self.merge(vars_, line.vars)
-            # Messages about the host point to the line that has its etcd_seq.
+            # Keep the location of the line that has the etcd_seq, so that messages about the host
+            # point there.
             first = line if "etcd_seq" in line.vars else existing
             line = Line(first.key, first.location, vars_, first.position)
         else:
@@ -219,7 +223,8 @@ class Graph:
         """
         finished: dict[str, GraphNode] = {}
         root = self.nodes[ALL]
-        # Every group is below `all`, with or without a line that says so.
+        # Every group is below `all`, even if `all` does not list it as a child, so visit all groups
+        # from there.
         path, pending = [root], [iter(dict.fromkeys([*root.children, *self.nodes]))]
         indexes = {ALL: 0}
         while path:

@@ -45,7 +45,10 @@ class Group:
     own: frozenset[str] = frozenset()
     """The locations of the variables that the group sets itself, rather than inherits."""
     others: OtherHosts | None = field(default=None, repr=False, compare=False)
-    """The rest of the inventory; None if the cluster is made from arguments."""
+    """A lookup of all groups and hosts of the inventory, which a client's `hosts` may name.
+
+    None if the cluster is declared with Python arguments.
+    """
 
 
 def read_groups(
@@ -80,8 +83,8 @@ def _how_to_begin(graph: Graph) -> str:
             continue
         example = f"such as `{next(iter(groups[0].hosts))}: {{etcd_seq: 1}}`"
         if groups[1:]:
-            # If the hosts were numbered in their current groups, each group would become a separate
-            # cluster.
+            # If the hosts got an etcd_seq in their current groups, each group would become a
+            # separate cluster. So advise listing them in the parent group.
             names = some_of(sorted(each.name for each in groups))
             return f"list the hosts of {names} directly in {name} too, with numbers, {example}"
         return f"number the hosts of the group {groups[0].name}, {example}"
@@ -141,8 +144,8 @@ class _Clusters:
 
         This applies to a host that has etcd_seq and etcd_cluster on its line in another group,
         while the group named after the cluster lists the host too. It also applies to the hosts of
-        `_only_cluster`. In Ansible a host's variables apply in all its groups, so Pigsty deploys
-        the same cluster.
+        the group that `_only_cluster` returns. In Ansible a host's variables apply in all its
+        groups, so the move gives the same cluster that Pigsty deploys from this inventory.
         """
         graph, default = self._graph, self._only_cluster()
         # If all members have the same etcd_cluster and no group has that name, take the group
@@ -193,8 +196,8 @@ class _Clusters:
                 or [node for node in listing if node in clusters]
                 or [node for node in direct if "etcd_cluster" in {*node.vars, *node.file_vars}]
                 or [node for node in listing if node.name == "etcd"]
-                # If other clusters exist, a leftover file must not turn an arbitrary group into a
-                # cluster.
+                # Fall back to the host's own groups only if there is no cluster yet. Otherwise a
+                # leftover file in `host_vars` would turn an arbitrary group into a cluster.
                 or ([] if clusters else direct)
             )
             if len(candidates) > 1:
@@ -322,7 +325,7 @@ class _Clusters:
         fix = "set it once, or to the same value"
         if name.startswith("etcd_") and other.position > own.position:
             # Ansible takes the later line, so it would deploy a different cluster than this
-            # program.
+            # program. That makes the conflict an error instead of a warning.
             self._diagnostics.error(dropped.location, problem, fix)
         else:
             self._diagnostics.warn(f"{dropped.location} is ignored: {problem}; {fix}")
@@ -397,7 +400,8 @@ class _Clusters:
             for name, located in (each for vars_ in lines for each in _etcd_vars(vars_)):
                 if name in copied and variables.agree(name, copied[name].value, located.value):
                     continue
-                if located.location not in reported:  # A range of hosts shares one location.
+                # The hosts of a range share one location, so report each location only once.
+                if located.location not in reported:
                     reported.add(located.location)
                     fix = "move it to the line with the etcd_seq"
                     variables.report_unusable(located, f"{name} {problem}", fix, self._diagnostics)
@@ -423,7 +427,7 @@ class _Clusters:
 def _mergeable_entries(name: str, value: Any) -> set[str]:
     """Return the entries that a user may expect to be merged: keys, or revoked serials.
 
-    Other lists are choices, which a user expects to be replaced.
+    Return an empty set for any other value, because a user expects an override to replace it.
     """
     if name == "etcd_revoked":
         return {*map(str, as_list(value))}

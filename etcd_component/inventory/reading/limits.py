@@ -12,27 +12,33 @@ from etcd_component.inventory.reading import host_ranges
 from etcd_component.model.errors import ConfigurationError
 
 MAX_BYTES: Final = 64 * 1024**2
-"""The size of one file."""
+"""The maximum size of one file."""
 MAX_VALUES: Final = 250_000
-"""The number of keys and values as written, without the variables of other programs."""
+"""The maximum number of keys and values as written, without the variables of other programs."""
 MAX_EXPANDED: Final = 1_000_000
-"""The number of all keys and values after YAML aliases are expanded."""
+"""The maximum number of all keys and values after YAML aliases are expanded."""
 TEXT_PER_VALUE: Final = 100
 """A string counts as one more value for each run of this many characters."""
 MAX_DEPTH: Final = 40
-"""Nested mappings and lists. An inventory has six levels; too many exhaust Python's stack."""
+"""The maximum nesting of mappings and lists.
+
+An ordinary inventory has six levels, and far deeper nesting would exhaust Python's stack.
+"""
 MAX_NAME: Final = 255
-"""The length of a group's or host's name, which is copied into every location below it."""
+"""The maximum length of a group's or host's name.
+
+It is limited because the name is copied into the location of every variable below it.
+"""
 MAX_GROUPS: Final = 20_000
 MAX_HOSTS: Final = 100_000
-"""Lines below `hosts`, with expanded ranges."""
+"""The maximum number of entries below all `hosts`, after ranges are expanded."""
 MAX_INSTANCES: Final = 10_000
 MAX_NEIGHBOURS: Final = 100
-"""Instances on one machine, each of which is compared with the others."""
+"""The maximum number of instances on one machine, since all pairs of them are compared."""
 MAX_FILES: Final = 20_000
-"""Files and directories of one group or host in `group_vars` and `host_vars`."""
+"""The maximum number of files and directories for one name in `group_vars` or `host_vars`."""
 MAX_FOLDER_BYTES: Final = 64 * 1024**2
-"""The total size of the parsed files in `group_vars` and `host_vars`."""
+"""The maximum total size of the parsed files in `group_vars` and `host_vars`."""
 
 SPLIT: Final = "split the inventory among several stacks"
 TOO_DEEP: Final = f"mappings and lists are nested deeper than the limit of {MAX_DEPTH} levels"
@@ -96,7 +102,8 @@ def _section(body: Any, name: str) -> Mapping[Any, Any]:
 def _is_too_deep(tree: Mapping[Any, Any]) -> bool:
     """Return whether the nesting exceeds MAX_DEPTH.
 
-    Files are checked while they are parsed, but an inventory in the stack's settings is not.
+    The YAML parser checks this for files. An inventory in the stack's settings bypasses that
+    parser, so it needs this check.
     """
     level: list[Any] = [tree]
     for _ in range(MAX_DEPTH):

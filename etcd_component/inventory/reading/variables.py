@@ -33,12 +33,12 @@ SECTIONS: Final = ("hosts", "vars", "children")
 """The keys of a group."""
 GROUP_PRIORITY: Final = "ansible_group_priority"
 NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *deprecated.PARAMETERS])
-"""All names that have an effect."""
+"""The names of all parameters, including Ansible's aliases and deprecated names."""
 RESERVED: Final = NAMES - parameters.ADDED_LATER
-"""The names that count as this program's wherever they appear.
+"""The names that count as this program's parameters wherever they appear.
 
-Parameters of later releases are left out, because an existing inventory may use those names for
-another Ansible role.
+The parameters added since release 0.3 are left out, because an existing inventory may use those
+names for another Ansible role.
 """
 _READ: Final = frozenset([*NAMES, *SECTIONS, GROUP_PRIORITY])
 _SETTINGS: Final = frozenset(key for key in stack_config.KEYS if not key.islower())
@@ -60,7 +60,7 @@ _BELONGS_TO: Final[Mapping[str, Callable[[str, Any], bool]]] = {
     "etcd_backup": lambda name, value: name in _BACKUP or _has(value, "kind"),
     "etcd_defrag": lambda name, _: any(name == field.name for field in defrag.FIELDS),
     "etcd_restore": lambda name, _: name in _RESTORE,
-    "etcd_options": lambda name, _: "-" in name,  # which Ansible's variables cannot have
+    "etcd_options": lambda name, _: "-" in name,  # Ansible's variables have no hyphens.
 }
 """For each parameter, a test of whether a sibling variable looks like one of its entries."""
 
@@ -92,7 +92,8 @@ class VariableReader:
             if name in RETIRED:
                 diagnostics.warn(f"{name} is ignored: {RETIRED[name]}")
             elif name in vars_ and not agree(name, vars_[name].value, value):
-                # The variable is set under both of its names, to different values.
+                # The variable is set under both of its names, to different values, so report the
+                # conflict.
                 problem = f"{vars_[name].location} has another value"
                 diagnostics.error(location, problem, "keep only one of them")
             elif name in PARAMETERS or name in IGNORED or name == GROUP_PRIORITY:
@@ -257,8 +258,8 @@ def _why_ignored(name: str, value: Any, siblings: Mapping[Any, Any]) -> str | No
         if parameter in siblings and belongs(name, value):
             return f"if it belongs to {parameter}, indent it more"
     # Report a parameter that lacks `etcd_` only if it stands beside `etcd_*` variables.
-    # `checks.former_settings` handles the other cases, and always no_proxy, which is also an
-    # environment variable.
+    # `checks.former_settings` warns in the other cases. `no_proxy` is always left to that check,
+    # because it is also the name of an environment variable.
     lacks_prefix = name in former_variables.WITHOUT_PREFIX and name != "no_proxy"
     is_among_ours = lacks_prefix and any(str(key).startswith("etcd_") for key in siblings)
     if is_among_ours or name in {"safeguard", "rm_data", "learner"}:

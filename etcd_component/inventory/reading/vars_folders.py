@@ -58,12 +58,15 @@ class VarsFolders:
         self._count = self._bytes = 0
         self._parsed_files: dict[str, dict[str, Located]] = {}
         self._entries: dict[tuple[str, str], list[tuple[str, bool]]] = {}
-        """By folder and name in it: the path of each file, and whether Ansible would read it."""
+        """The files under each entry of `group_vars` and `host_vars`, by (folder, entry name).
+
+        Each file is the pair (path, whether Ansible would read it).
+        """
         self._unread: dict[tuple[str, str], list[str]] = {}
         """The warnings about skipped files and variables, by folder and by group or host."""
         self._read: set[str] = set()
         self._names: dict[str, set[str]] = {GROUPS: set(), HOSTS: set()}
-        """The groups and hosts of the inventory."""
+        """The names of the inventory's groups and hosts that `vars_of` was asked for, by folder."""
         for folder in (GROUPS, HOSTS):
             for entry in self._list_directory(str(directory / folder)):
                 self._count = 0
@@ -88,7 +91,7 @@ class VarsFolders:
     def _walk(
         self, entry: os.DirEntry[str], above: tuple[tuple[int, int], ...], *, is_read: bool
     ) -> Iterator[tuple[str, bool]]:
-        # Count the entries, because links to directories can multiply them without end.
+        # Limit the number of entries, because links to directories can multiply them without end.
         self._count += 1
         if self._count > MAX_FILES:
             raise self._limit_error(f"{MAX_FILES} files for one group or host")
@@ -179,7 +182,8 @@ class VarsFolders:
             names = _PARAMETER.findall(content)
             if self._budget.is_exceeded or not variables.RESERVED.isdisjoint(names):
                 raise
-            # The file is for other programs, and the inventory may be complete without it.
+            # The invalid file names no `etcd_*` parameter that is certainly ours, so it is probably
+            # for other programs. Skip it with a warning.
             unread.append(f"{invalid.errors[0]}. The file is not read")
             return {}
         vars_ = self._variables.read(f"{path}: ", body)

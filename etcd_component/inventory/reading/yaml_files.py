@@ -78,7 +78,8 @@ def parse_mapping(
     if not isinstance(value, dict | None):
         problem = f"it is {kind(value)}, not a YAML mapping"
         raise _damage_error(path, content) or file_error(path, problem, f"write {example}")
-    # Lines that are indented with other characters than spaces become keys of the top level.
+    # YAML reads a line that is indented with unusual spaces as a top-level key, without an error.
+    # So look for such keys, and report the character.
     if any(map(_ODD_SPACE.match, value or ())) and (damage := _damage_error(path, content)):
         raise damage
     duplicates = [

@@ -28,7 +28,7 @@ _WORDS: Final = {
     **dict.fromkeys(["~", "null", "Null", "NULL", ""], f"{_YAML}null"),
     "<<": _MERGE,
 }
-"""The tags of words without quotes."""
+"""The YAML tag of each unquoted word that is not a string."""
 _FOR_LIBYAML: Final = (
     (re.compile(r"\\u[dD][89a-fA-F]"), r"\\u20"),  # JSON's surrogates
     (re.compile(r":(?=[],}])"), ": "),  # {a:, b:}
@@ -41,7 +41,10 @@ count.
 """
 _FEW_VALUES: Final = 10_000
 _FEW_CHARACTERS: Final = 500_000
-"""The Python parser reads this many characters, or `_FEW_VALUES` values, within a second."""
+"""How far into a file a syntax error is still left to the Python parser, for its better message.
+
+That parser reads this many characters, or `_FEW_VALUES` values, within a second.
+"""
 
 
 IsForeign = Callable[[Sequence[str]], bool]
@@ -69,7 +72,8 @@ def compose(
     """
     budget = budget or Budget()
     if yaml.__with_libyaml__:
-        # libyaml is twenty times as fast, but has worse messages and accepts less.
+        # Try libyaml first, because it is twenty times as fast. It has worse messages and accepts
+        # less, so fall back to the Python parser if it fails.
         with ignoring(yaml.YAMLError, UnicodeError):
             return _Composer(budget, is_foreign).document(yaml.CSafeLoader(content))
     parser = yaml.SafeLoader(content)
@@ -114,7 +118,10 @@ class _Composer:
         self._keys: list[str] = []
         """The key path of the node that is being composed."""
         self._is_counted = True
-        """False in a variable of another program."""
+        """Whether the current node counts against the limit `limits.MAX_VALUES`.
+
+        False inside a variable of another program.
+        """
         self.left = Budget(budget.values, budget.expanded)
         self._deepest = 0
         self._anchors: dict[str, _Anchored | None] = {}
@@ -266,7 +273,8 @@ def _mapping(node: yaml.MappingNode, duplicates: Duplicates, path: tuple[str, ..
             seen.add(key.value)
     read = {key: value_of(child, duplicates, (*path, key)) for key, child in entries(node).items()}
     if len(read) == 1 and isinstance(unsafe := read.get("__ansible_unsafe"), str):
-        return Verbatim(unsafe)  # This is `!unsafe` in Ansible's JSON.
+        # Ansible's JSON writes the tag `!unsafe` as this key, so read it like the tag.
+        return Verbatim(unsafe)
     has_variables = any(key.startswith(("etcd_", "ansible_")) for key in read)
     return Uncut(read) if has_variables and not _may_be_cut(node) else read
 
@@ -325,14 +333,15 @@ def number(text: str) -> int | float | None:
         return int(text)
     value = float(text)
     if str(value) != text:
-        return None  # 3.10 may be a version.
+        return None  # Leave it as text: 3.10 may be a version, and would become 3.1.
     return int(value) if value.is_integer() else value
 
 
 def _check_tag(node: yaml.Node, *kinds: str) -> None:
     if node.tag.removeprefix(_YAML) not in kinds:
         is_standard = re.fullmatch(rf"{_YAML}(set|omap|pairs|binary|timestamp|python/.*)", node.tag)
-        tag = node.tag.replace(_YAML, "!!") if is_standard else "on this line"  # may be a password
+        # Name only a standard tag, because any other may be a password that begins with `!`.
+        tag = node.tag.replace(_YAML, "!!") if is_standard else "on this line"
         fix = "delete it, or put a text that begins with ! in quotes"
         raise Unreadable(_line(node), f"the tag {tag} is not supported", fix)
 

@@ -45,8 +45,8 @@ class Description:
     users: dict[str, Any] = field(default_factory=dict)
     """The entries for `etcd_users`, each with a placeholder as its password.
 
-    They are not part of `vars`, because a user that is declared without its password would get a
-    new one.
+    They are kept out of `vars`, because etcd does not reveal passwords, and an update would change
+    the password of a user that is declared without its real one.
     """
     cert_clients: list[str] = field(default_factory=list)
     """The clients that log in by certificate.
@@ -56,13 +56,13 @@ class Description:
     other_roles: list[str] = field(default_factory=list)
     """The roles whose names or permissions an inventory cannot express."""
     targets: dict[str, Any] = field(default_factory=dict)
-    """The backup targets that need a secret, each with a placeholder for it."""
+    """The backup destinations that need a secret, each with a placeholder for that secret."""
 
 
 def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Description:
     """Describe the cluster of these members, which are keyed by their SSH hosts.
 
-    `taken` has the names of other clusters.
+    `taken` has the names of other clusters, which are avoided when this cluster is named.
     """
     first = next(iter(members.values()))
     name, numbers = _choose_name_and_numbers(first, taken)
@@ -169,7 +169,7 @@ def _settings_vars(members: Collection[Found]) -> dict[str, Any]:
 def _higher_quota(members: Collection[Found]) -> dict[str, Any]:
     """Return a higher quota if the adoption needs one to clear NOSPACE; else an empty dict.
 
-    This applies only to a cluster that this program installed.
+    The result is always empty for a cluster that another tool installed.
     """
     first, largest = next(iter(members)), max(members, key=lambda each: each.database_size)
     present = as_number(first.settings.get(key_of(Settings, "quota_bytes"), ""))

@@ -20,11 +20,11 @@ def propose(members: Collection[Found]) -> str:
     """Return the release that the adoption should give all members.
 
     Usually that is the newest release that a member runs. If that release is too old to be
-    supported, or upgrading to it would lock Patroni out of the member list, return the newest known
-    release of the same minor version.
+    supported, or the members would be upgraded to a release that lists members only for root (which
+    locks Patroni out), return the newest known release of the same minor version.
 
-    If this program installed all members, for another stack, return the oldest running release.
-    That reverts a half-done change of the version.
+    If another stack of this program installed all members, return the oldest running release. The
+    adoption then reverts a change of the version that only some members have got.
     """
     if all(found.installed for found in members):
         return oldest_version(members)

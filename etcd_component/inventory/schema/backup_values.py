@@ -88,7 +88,7 @@ def _endpoint(value: Any) -> str:
     if network.may_hold_login(value):
         fix = "use a URL without a login; that belongs in access_key and secret_key"
         raise InvalidValue("it has an @", fix)
-    # restic writes `s3:` in front.
+    # Drop the `s3:` that a URL copied from restic has in front.
     url = re.sub(r"^s3:(?!//)", "", values.text(value)).rstrip("/")
     if "?" in url:
         # The query of a presigned URL is a secret, so the message omits the URL.
@@ -170,7 +170,7 @@ def _host_keys(value: Any) -> str:
     """Extract lines of `TYPE BASE64` from a `.pub` file, `known_hosts` or `ssh-keyscan` output."""
     value = "\n".join(map(str, value)) if values.is_list(value) else value
     lines = values.text(value).splitlines() if isinstance(value, str) else []
-    # A line that begins with @ is a CA or a revoked key.
+    # Skip comments, and lines that begin with @, which hold a CA or a revoked key.
     usable = "\n".join(line for line in lines if not line.lstrip().startswith(("#", "@")))
     if keys := dict.fromkeys(" ".join(key) for key in _HOST_KEY.findall(usable)):
         return "\n".join(keys)

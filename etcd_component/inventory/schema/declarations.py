@@ -50,13 +50,13 @@ class Declaration:
     """Markdown, with links relative to `docs/reference/`. The first sentence is a summary."""
     _: dataclasses.KW_ONLY
     default: Any = None
-    """The value that applies when it is unset, as a person writes it; None if none does."""
+    """The default value, as a user would write it; None if there is no fixed default."""
     unset: str = ""
-    """What applies when it is unset and has no fixed default, in Markdown."""
+    """Markdown for the reference that says what applies by default, if no fixed value does."""
     example: Any
     """A valid value other than the default."""
     in_model: str = ""
-    """The name of its field in the model, if that is not its own name without `etcd_`."""
+    """The name of the model's field for this value; empty if that is `name` without `etcd_`."""
 
     @property
     def field(self) -> str:

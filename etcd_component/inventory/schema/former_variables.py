@@ -16,7 +16,7 @@ ADDRESSES: Final = (
     ),
     *("bind_ip", "bind_addr", "listen_ip", "listen_address", "ip_address", "ipv4", "ipv6"),
 )
-"""The variables that hold the address of a member."""
+"""The variables in which other tools keep the address of a member."""
 
 _COMMON: Final = frozenset({
     *("cluster", "version", "port", "data", "arch", "install", "init", "options", "metrics"),
@@ -81,6 +81,9 @@ DEFAULTS: Final = {
     "dcs_exists": ("false", "no"),
     "github_url": ("https://github.com",),
 }
-"""The values in the tools' own sample files. They express no choice, so they get no warning."""
+"""The values that these variables have in the other tools' sample files.
+
+The user has probably not chosen such a value, so it gets no warning.
+"""
 
 NAMES: Final = frozenset([*ADDRESSES, *(path.partition(".")[0] for path in PARAMETER_OF)])

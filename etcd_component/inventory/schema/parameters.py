@@ -108,7 +108,7 @@ _IN_OTHER_ROLES: Final = {
     "etcd_cluster_name": "etcd_cluster",
     "etcd_quota_backend_bytes": "etcd_quota",
 }
-"""Other roles' names of parameters."""
+"""The equivalent parameter for each variable of other Ansible roles for etcd."""
 
 _ONLY_IN_OTHER_ROLES: Final = frozenset({
     *("etcd_member_name", "etcd_name", "etcd_deployment_type", "etcd_kubeadm_enabled"),
@@ -129,7 +129,7 @@ _AS_HERE: Final = {
     "ansible_host_key_checking": (*values.TRUE_WORDS,),
     "ansible_ssh_host_key_checking": (*values.TRUE_WORDS,),
 }
-"""The values of ignored variables that match what this program does anyway."""
+"""The values of `IGNORED` variables that get no warning, since this program does that anyway."""
 
 RETIRED: Final = MappingProxyType(
     {
@@ -148,7 +148,7 @@ _OTHER_ANSIBLE_VARIABLES: Final = frozenset(
         "ansible_fqdn",
     ]
 )
-"""Ansible's variables that look like misspelt parameters."""
+"""Ansible's own variables that resemble parameters, and must not be reported as misspelt."""
 
 _BEGINNINGS: Final = (*{start for name in PARAMETERS for start in (name[0], name[1::-1])},)
 """How a misspelt parameter may begin: with the right first letter, or the first two swapped."""

@@ -30,11 +30,11 @@ class ValueType:
     text: str
     """The accepted values, for the reference: Markdown."""
     schema: Mapping[str, Any]
-    """The JSON Schema of the accepted values: all that `read` accepts, in the usual spelling."""
+    """The JSON Schema of the accepted values in their usual spelling; see `spellings`."""
     to_yaml: Callable[[Any], Any] = lambda value: value
     """Converts a value of the model to what a user writes."""
     is_secret: bool = False
-    """Whether the stack's file should have it encrypted."""
+    """Whether the value is a secret, which should be encrypted in the stack's file."""
     unit: str = ""
     """The unit of time of a number that is written without one, such as `ms`."""
     spellings: Mapping[str, Any] | None = None
@@ -55,7 +55,7 @@ _SECURE: Final = {
     "required": ["secure"],
     "additionalProperties": False,
 }
-"""A value that `pulumi config set --secret` has encrypted."""
+"""The JSON Schema of a value that `pulumi config set --secret` has encrypted."""
 
 
 def encryptable(value_type: ValueType) -> ValueType:

@@ -41,7 +41,7 @@ _SYNONYMS: Final = {
     "k8s": "kubernetes",
     "cert": "certificate",
 }
-"""Other programs' words for our choices."""
+"""Other programs' words that are accepted too, each with the choice that it stands for."""
 _SEPARATORS: Final = "[-_ ]"
 _EXACT: Final = 2**53
 """The bound of exact integers: Pulumi rounds larger numbers."""
@@ -121,7 +121,7 @@ def require_plain(value: Any) -> Any:
     if isinstance(value, Verbatim):
         return str(value)
     if isinstance(value, Foreign) and not value.tag.startswith(("!vault", "!unsafe")):
-        # The tag may be a password.
+        # The tag may be a password that begins with `!`, so the message does not repeat it.
         raise InvalidValue("YAML reads text that begins with ! as a tag", "write it in quotes")
     fix = _IN_STACK
     if (
@@ -243,7 +243,7 @@ def integer(lowest: int, highest: int, unit: str = "") -> Reader:
 
 
 generation = integer(1, 999_999)
-"""A counter: a higher value creates a new password, key or certificate."""
+"""The reader of a generation: a counter that is raised to replace a password or a key."""
 
 
 def as_integer(value: Any) -> int | None:
@@ -262,7 +262,7 @@ def as_integer(value: Any) -> int | None:
 def spellings_of(word_: str) -> str:
     """Return a pattern for a word and its synonyms, in any case and with any separators."""
     words = [word_, *(other for other, meant in _SYNONYMS.items() if meant == word_)]
-    # JSON Schema has no flag for the case.
+    # JSON Schema has no flag for ignoring case, so list both cases of each letter.
     return "|".join(
         f"{_SEPARATORS}?".join(f"[{c}{c.upper()}]" if c.isalpha() else c for c in letters)
         for letters in (re.sub(_SEPARATORS, "", each.lower()) for each in words)
@@ -338,7 +338,7 @@ def any_mapping(fix: str) -> Reader:
 
 
 by_name = any_mapping(either("write one `name: ...` a line below it", "pass the entries by name"))
-"""A mapping from names to entries, which are read later."""
+"""The reader of a mapping from names to entries. The entries are read later."""
 
 
 def mapping(value: Any) -> Mapping[str, Any]:

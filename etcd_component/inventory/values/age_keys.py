@@ -53,7 +53,7 @@ def derive(passphrase: str) -> AgeKey:
 
 def from_identity(value: Any) -> AgeKey:
     """Return the key pair of a private key. Raises InvalidValue, which omits the key."""
-    # The file of age-keygen has comments before the key.
+    # Accept the whole file that age-keygen writes, by skipping its comments.
     lines = repair_pasted_file(str(value)).splitlines()
     prefix, data = bech32_decode("".join(line.strip() for line in lines if line[:1] != "#"))
     secret = convertbits(data, 5, 8, False) if prefix == _PRIVATE and data else None

@@ -14,8 +14,8 @@ _SOURCE: Final = Text("as {etcd-cluster:inspect} prints it")
 def cluster_id(value: Any) -> str:
     """Read a cluster ID, and return it as etcd prints it: lower-case hex, no leading zeros."""
     if isinstance(value, int | float) and not isinstance(value, bool):
-        # The written digits cannot be recovered from a number: Pulumi reads 12e4 as 120000, and
-        # rounds above 2**53.
+        # Refuse a number, because the written digits cannot be recovered from it: Pulumi reads 12e4
+        # as 120000, and rounds above 2**53.
         raise InvalidValue("YAML reads this ID as a number", "write it in quotes, " + _SOURCE)
     if isinstance(value, str) and re.fullmatch(PATTERN, value) and (number := int(value, 16)):
         return f"{number:x}"

@@ -34,7 +34,7 @@ _LABEL: Final = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
 def may_hold_login(value: Any) -> bool:
     """Return whether a URL may contain a password. Messages must not repeat such a value.
 
-    True for an @ anywhere in the value, since it need not be a valid URL.
+    Any @ in the value counts, because the value may be too malformed to parse as a URL.
     """
     return "@" in str(value)
 
@@ -70,8 +70,8 @@ def http_server(value: Any, fix: str) -> str:
 
 def cluster_name(value: Any) -> str:
     """Read a DNS name in lower case, short enough for a certificate."""
-    # A cluster may already run under a lower-case name such as `true`, so that gets only a warning,
-    # from `misread_values`.
+    # Refuse a value such as `True` or `YES`. A cluster may already run under a lower-case name such
+    # as `true`, so accept that here; `misread_values` warns if the cluster is new.
     if is_switch(value) and not str(value).islower():
         problem = "this is the name of the cluster, not a switch"
         raise InvalidValue(problem, "write a name such as etcd, or " + OMIT)
@@ -177,7 +177,8 @@ def certificate_names(value: Any) -> tuple[str, ...]:
         try:
             names.add(str(ipaddress.ip_address(name.partition("%")[0])))
         except ValueError:
-            # Host names with underscores are not valid in DNS, but certificates have them.
+            # Allow underscores: they are not valid in host names, but existing certificates have
+            # them.
             _host_name(name.removeprefix("*.").replace("_", "x"))
             names.add(name)
     return require_fit_on_command_line(

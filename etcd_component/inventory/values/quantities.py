@@ -10,7 +10,7 @@ from etcd_component.model.errors import InvalidValue
 from etcd_component.text.input_text import trim
 
 MAX_ELECTION_MS: Final = 50000
-"""The limit of etcd (`embed/config.go`)."""
+"""The longest election timeout that etcd accepts (`embed/config.go`)."""
 TICKS_PER_ELECTION: Final = 5
 """The least number of heartbeats in an election timeout (`embed/config.go` of etcd)."""
 MIN_SIZE: Final = 16 * 1024**2

@@ -25,7 +25,10 @@ from etcd_component.text.words import OMIT
 MAX_PASSWORD_BYTES: Final = 72
 """The limit of bcrypt, which etcd hashes passwords with."""
 MAX_ENTRY_NAME: Final = 64
-"""The limit of a certificate's common name, which is the client's name."""
+"""The maximum length of the name of a role, user or client.
+
+A client's name becomes its certificate's common name, which has this limit.
+"""
 
 
 def password(value: Any) -> str:
@@ -36,7 +39,7 @@ def password(value: Any) -> str:
         raise InvalidValue(
             "it is empty", Text("set a password, or {omit} to have one generated", omit=OMIT)
         )
-    # `pulumi config set < FILE` keeps the byte order mark of a file from Windows.
+    # `pulumi config set < FILE` keeps the byte order mark of a file from Windows, so remove it.
     value = value.removeprefix("\ufeff") or value
     require_printable(value)
     length = len(value.encode())
