@@ -27,7 +27,7 @@ class Request(TypedArguments):
     update_follows: bool = False
     """Whether the run is the preview of `etcd-cluster up`."""
     is_confirmed: bool = False
-    """Whether that update starts without a question."""
+    """Whether `etcd-cluster up` starts its update without asking, as with `--yes`."""
 
     def environment(self) -> dict[str, str]:
         """Return the variables that pass this request to the program."""
@@ -60,6 +60,6 @@ def decode(diagnostic: str, rank: Rank) -> Message:
         tuples = {name: tuple(fields[name]) for name in ("details", "subjects")}
         return Message(**fields | tuples | {"rank": Rank(fields["rank"])})
     except (ValueError, KeyError, TypeError):
-        # The JSON may be damaged: Pulumi masks each secret of the stack, even one that equals the
-        # name of a field.
+        # Pulumi masks each secret of the stack in a message, even one that equals the name of a
+        # field. That can damage the JSON, so fall back to the readable text.
         return Message(text, rank=rank)

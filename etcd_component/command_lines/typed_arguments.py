@@ -35,6 +35,7 @@ class TypedArguments:
     stack: str = ""
     """The stack that the user has named; empty for the selected one."""
     asks_sudo: bool = False
+    """Whether the user has passed `-K`, which asks for the sudo password."""
 
     def render(self, text: str) -> str:
         """Return the message with these arguments added to its commands.

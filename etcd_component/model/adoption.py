@@ -19,10 +19,16 @@ class Adoption:
     version: str = ""
     """The release that the members get; empty if they were not inspected, as under mocks."""
     auth: bool = True
-    """Whether authentication was on."""
+    """Whether etcd's authentication was on before the adoption."""
     named_peers: bool = True
-    """Whether the certificates of all members had the cluster's name."""
+    """Whether the certificates of all members included the cluster's name.
+
+    If not, peers cannot require that name while the members keep these certificates.
+    """
     backup_stack: str = ""
-    """The ID of the stack that took the cluster's backups, if this program took them."""
+    """The stack ID that ends the names of the cluster's backups before the adoption.
+
+    Empty if another tool installed the cluster.
+    """
     upgraded_from: str = ""
-    """The oldest release that ran, if the adoption upgrades members; else empty."""
+    """The oldest release that a member ran, if the adoption upgrades members; else empty."""

@@ -46,13 +46,13 @@ class Backup:
     every: int = 3600
     """Seconds between two backups."""
     verify_every: int = 86400
-    """Seconds between two verifications by a restore; 0: never."""
+    """Seconds between two test restores that verify a backup; 0: never."""
     keep_last: int = 3
     keep_hourly: int = 24
     keep_daily: int = 7
     keep_weekly: int = 8
     recipients: tuple[str, ...] = ()
-    """Public keys of age, in addition to the public key in `key`."""
+    """The public age keys for which backups are encrypted, besides the passphrase's key."""
     key: AgeKey | None = None
     """The key pair derived from the passphrase; None without a passphrase."""
     password_generation: int = 1
@@ -83,13 +83,13 @@ class Restore:
     """A restore of the whole cluster. One of `backup`, `file`, `survivor` and `kept` is set."""
 
     number: int
-    """Counter: each restore needs a higher one."""
+    """The restore's number. A restore runs once, so another restore needs a higher number."""
     source: str = ""
-    """The value of `from`, as the user wrote it."""
+    """The value of `etcd_restore.from`, as the user wrote it."""
     backup: str = ""
     """The name of a backup, or `latest`."""
     file: str = ""
-    """A snapshot on the machine that runs Pulumi."""
+    """The path of a snapshot to restore, on the machine that runs Pulumi."""
     survivor: str = ""
     """The surviving instance whose data the whole cluster is restored from."""
     seed: str = ""
@@ -97,7 +97,7 @@ class Restore:
     keys: tuple[AgeKey, ...] = ()
     """The candidate keys for decrypting an encrypted backup."""
     rm_former_data: bool = False
-    """Whether the data from before this restore and earlier ones are deleted."""
+    """Whether to delete the copies of the replaced data that nodes keep after each restore."""
     kept: str = ""
     """The name of a copy of earlier data on the nodes, such as `member.before-restore-1`."""
     skip_backup: bool = False
@@ -108,6 +108,6 @@ class Restore:
     Set only if Pulumi's state has no record of the restore.
     """
     last_on_nodes: int = 0
-    """The highest restore number that the nodes in `done_on` report."""
+    """The highest restore number that any node reports as done; 0 if `done_on` is empty."""
     scopes: tuple[str, ...] = ()
     """The prefixes of Patroni's scopes in the current data and in the data to restore."""

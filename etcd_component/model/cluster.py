@@ -56,14 +56,15 @@ class Instance:
     is_absent: bool = False
     """Whether the checks before this update found the machine down, so the update skips it.
 
-    Unlike a lost instance, it stays a member.
+    Unlike a lost instance, an absent instance stays a member.
     """
     zone: str | None = None
     """The machine's failure domain, such as an availability zone."""
     keeps_preference: bool = False
-    """Whether the machine is down, so its outdated list of preferred leaders is not rewritten.
+    """Whether the update leaves the node's outdated list of preferred leaders as it is.
 
-    That list follows from `etcd_leader_zone`.
+    The list names the members in `etcd_leader_zone`. It cannot be rewritten while the machine is
+    down.
     """
 
     @property

@@ -16,14 +16,17 @@ class Defrag:
     min_free_percent: int = 50
     """The share of a member's database file that must be free for a defragmentation."""
     min_free_size: int = 100 * 1024**2
-    """The number of bytes in that file that must be free too."""
+    """The bytes of a member's database file that must also be free for a defragmentation."""
     window: str = ""
-    """`HH:MM-HH:MM`, which may cross midnight; empty for any time."""
+    """When a defragmentation may start, as `HH:MM-HH:MM`; empty for any time.
+
+    The window may cross midnight.
+    """
     time_zone: str = "UTC"
     compact: bool = False
     """Whether all history is dropped when data and history fill 80 % of the quota."""
     password_generation: int = 1
-    """Counter: a higher value generates a new password for the user."""
+    """Counter: a higher value generates a new password for the etcd user `USER`."""
 
     @property
     def user(self) -> User:

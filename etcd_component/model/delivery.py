@@ -29,9 +29,9 @@ class Delivery:
     unit: str = ""
     """The systemd unit of the program, with `.service`."""
     config: str = ""
-    """Patroni's one configuration file; empty if none is to be edited."""
+    """The path of Patroni's configuration file that an update edits; empty if none is set."""
     restart: bool = False
-    """Whether the unit is restarted for new files. Never for Patroni."""
+    """Whether the unit is restarted when it gets new files. Always False for Patroni."""
     is_complete: bool = True
     """False while some servers are unknown, because their Pulumi Outputs have not resolved."""
 

@@ -235,7 +235,8 @@ def etcdctl_env(current: Mapping[str, Any], *, warns: bool = False) -> Any:
     if warns:
         warn("EtcdCluster.etcdctl_env", "`etcd-cluster etcdctl`", frames=2)
     names = ("root_password", "client_urls", "ca_cert", "client_cert", "client_key")
-    output = type(current["root_password"])  # This layer does not import Pulumi.
+    # The model must not import Pulumi, so take the class `Output` from a value.
+    output = type(current["root_password"])
     known = output.all(*(current[name] for name in names))
     return output.secret(known.apply(lambda values: _shell(*values)))
 

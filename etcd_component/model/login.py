@@ -18,10 +18,10 @@ AUTHORITY: Final = "@cert-authority "
 """The prefix of a `host_key` that is the key of an SSH host CA, not of the machine itself."""
 DIAL_SECONDS: Final = 2
 DIAL_ATTEMPTS: Final = 10
-"""The limits of `Transport.BUILTIN`, which retries with a growing delay.
+"""The number of connection attempts of `Transport.BUILTIN`, each limited to `DIAL_SECONDS`.
 
-A booting machine has 11 seconds to open its SSH port, and a machine that does not answer delays a
-run by about 30 seconds.
+The delay between attempts grows. Altogether, a booting machine has 11 seconds to open its SSH port,
+and a machine that does not answer delays a run by about 30 seconds.
 """
 
 
@@ -48,6 +48,7 @@ class Transport(StrEnum):
 class SudoAttempt(StrEnum):
     """A group of machines on which a run tries a wrong sudo password only once.
 
+    After sudo has refused the password on one machine, it is not tried on the others of the group.
     The servers of clients are a separate group, so that a refusal there does not block the steps on
     etcd's nodes.
     """
@@ -55,7 +56,10 @@ class SudoAttempt(StrEnum):
     ETCD = "etcd"
     SERVERS = "servers"
     NONE = "none"
-    """No password is tried: the state has release 0.7's script for `ssh`, which cannot give one."""
+    """No password is tried.
+
+    The step's wrapper script for `ssh`, which the state has from release 0.7, cannot pass one.
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,21 +92,21 @@ class Login:
     host_key: str | None = None
     bastion: "Login | None" = None
     first_use: bool = field(default=False, compare=False)
-    """Whether a missing `host_key` is learned at the first login."""
+    """Whether a missing `host_key` is learned at the first login (trust on first use)."""
     boot_seconds: int = field(default=0, compare=False)
-    """How long an update waits for a new machine."""
+    """How many seconds an update waits for a new machine to boot."""
     is_personal: bool = field(default=True, compare=False)
     """Whether the private key and the bastion may differ between the people who run updates.
 
-    If so, a step may keep the login recorded in the state. False if the program passes either as an
-    argument, and for OpenSSH.
+    If so, a step may keep the login that the state has recorded, instead of changing with each
+    person. False if the program passes the key or the bastion as an argument, and with OpenSSH.
     """
     alternatives: "tuple[Login, ...]" = field(default=(), compare=False)
     """The same login with other private keys, to try in turn until the machine accepts a key."""
     known_in: tuple[str, ...] = field(default=(), compare=False)
     """The known_hosts files that have `host_key`, if it was looked up."""
     known_as: str = field(default="", compare=False)
-    """The machine's name in those files."""
+    """The name under which the known_hosts files list the machine."""
     known_machines: tuple[KnownMachine, ...] = field(default=(), compare=False, repr=False)
     """All machines of the stack, to find out which one an unexpected host key belongs to."""
     other_host_keys: tuple[str, ...] = field(default=(), compare=False)

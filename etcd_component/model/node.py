@@ -26,7 +26,9 @@ class Node:
     resource_ids: frozenset[str | None] = frozenset()
     """Digests of the IDs of the Pulumi resources that the node's address or host key comes from.
 
-    None stands for a resource that the previewed update changes.
+    Comparing them with those of the last update shows whether Pulumi has replaced the machine, such
+    as a cloud instance. None stands for a resource that the previewed update changes, whose ID is
+    not known yet.
     """
 
     @property

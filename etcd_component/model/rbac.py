@@ -88,11 +88,11 @@ class Client:
     cert_generation: int = 1
     """Counter: a higher value issues a new certificate with a new key."""
     revoked: tuple[int, ...] = ()
-    """Revoked generations of its certificate, sorted."""
+    """The values of `cert_generation` whose certificates are revoked, sorted."""
     roles: tuple[str, ...] = ()
     """The roles that the client has besides its own, sorted."""
     login: LoginMethod = "password"
-    """With `certificate`, it has no password."""
+    """How the client logs in to etcd. With `certificate`, it has no password."""
     delivery: Delivery | None = None
     """The servers and paths that an update copies the client's files to.
 

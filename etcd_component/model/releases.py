@@ -125,7 +125,7 @@ def newest(minor: str, checksums: Checksums | None = None) -> str | None:
 def recommended() -> str:
     """Return the release that new projects set in `etcd_version`.
 
-    It is not the default for an inventory without `etcd_version`.
+    An inventory without `etcd_version` gets its release from `minors.DEFAULT` instead.
     """
     version = newest(minors.RECOMMENDED.name)
     assert version is not None

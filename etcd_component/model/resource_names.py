@@ -144,7 +144,10 @@ def without_separator(address: str) -> str:
 
 
 def origin(instance: str) -> str:
-    """Return the name of the Stash with an instance's address, data directory and role."""
+    """Return the name of the Stash that records how an instance first joins the cluster.
+
+    The Stash holds the instance's address, its data directory, and `voter` or `learner`.
+    """
     return f"{instance}-origin"
 
 
@@ -204,7 +207,10 @@ def ca_number(cluster: str, name: str) -> int | None:
 
 
 def ca_step(cluster: str, labels: Iterable[str], step: Literal["signs", "trusted"]) -> str:
-    """Return the name of the Stash that records a completed CA rotation step for these CAs."""
+    """Return the name of the Stash that records a completed stage of a CA rotation.
+
+    `labels` name the CAs, and `step` is the stage.
+    """
     return "-".join([cluster, "ca", *labels, step])
 
 

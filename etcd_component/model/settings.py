@@ -57,13 +57,16 @@ class Settings:
     """
 
     version: str
-    """Release without the `v`: `3.6.14`."""
+    """The etcd release without the `v`, such as `3.6.14`."""
     archive_url: str
-    """Template with `{version}` (no `v`) and `{arch}` (`amd64`, `arm64`)."""
+    """The URL of etcd's archive, as a template with `{version}` (no `v`) and `{arch}`."""
     archive_sha256: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}))
-    """Lower-case hex by architecture; empty unless `install` is `archive` or `upload`."""
+    """The archive's SHA-256 in lower-case hex, by architecture.
+
+    Empty unless `install` is `archive` or `upload`.
+    """
     archive_file: str | None = None
-    """Template like `archive_url`, for a path on the machine that runs Pulumi."""
+    """The archive's path on the machine that runs Pulumi, with `{version}` and `{arch}`."""
     install: Install = "archive"
     election_timeout: int = field(
         default=1000, metadata=etcd_key("election-timeout", etcd_default="1000")
@@ -108,9 +111,12 @@ class Settings:
     auth_token_generation: int = 1
     """Counter: a higher value creates new keys for signing tokens."""
     revoked: tuple[str, ...] = field(default_factory=tuple)
-    """Serial numbers of further revoked certificates, lower-case hex, sorted."""
+    """Serial numbers of revoked certificates, besides those that clients list in `revoked`.
+
+    They are in lower-case hex, and sorted.
+    """
     ca_cert: str | None = None
-    """PEM of an external CA."""
+    """The certificates of the user's own (external) CA, as PEM."""
     ca_key: str | None = field(default=None, repr=False)
     """PEM of the external CA's key. Without it, that CA cannot issue certificates."""
     ca_trusted: tuple[Authority, ...] | None = None
@@ -123,7 +129,7 @@ class Settings:
     cert_renew_days: int = 365
     """An update renews certificates that expire within this many days."""
     ca_days: int = 7300
-    """Validity of a new CA; an existing one keeps its own."""
+    """The validity of a newly generated CA. An existing CA keeps its validity."""
     backup: Backup | None = None
     restore: Restore | None = None
     safeguard: bool = False
@@ -137,11 +143,15 @@ class Settings:
     named_peers: bool = True
     """Whether all members' certificates hold the cluster's name, so that peers can require it."""
     pigsty_paths: bool | None = None
-    """Whether nodes have Pigsty's three files in /etc/etcd. None: only if adopted from Pigsty."""
-    backup_stack: str = ""
-    """The 8 digits that end the names of backups, if the cluster was adopted from another stack.
+    """Whether nodes get the CA, certificate and key in /etc/etcd, where Pigsty expects them.
 
-    Empty means this stack's digits. Not a parameter.
+    None means yes only if the cluster was adopted from Pigsty.
+    """
+    backup_stack: str = ""
+    """The 8-digit stack ID that ends the names of backups; empty for this stack's own ID.
+
+    A cluster that was adopted from another stack keeps the ID that it had there. The user cannot
+    set this field.
     """
     adopt: str | None = None
     """The ID of a running cluster to take over (adopt): lower-case hex without leading zeros."""
@@ -167,9 +177,9 @@ class Settings:
     proxy_login: str | None = field(default=None, repr=False)
     """The login for the proxy, as `user:password`."""
     no_proxy: tuple[str, ...] = field(default_factory=tuple)
-    """Domains and networks that are reached directly, sorted."""
+    """The domains and networks that nodes reach without the proxy, sorted."""
     accept_demotion: tuple[str, ...] = field(default_factory=tuple)
-    """An update may demote the primaries of these scopes of Patroni, by name or prefix."""
+    """The Patroni scopes, by name or prefix, whose primary an update may demote."""
 
     @property
     def allows_cert_logins(self) -> bool:

@@ -17,7 +17,7 @@ from etcd_component.model.login import Login, Transport
 from etcd_component.model.node import Node
 
 OUTPUT: Final = "deliveries"
-"""The secret output of a cluster's component `Servers`."""
+"""The name of the secret output that holds this JSON, on a cluster's component `Servers`."""
 _LEFT_OUT: Final = frozenset(
     {"alternatives", "known_in", "known_as", "known_machines", "resource_ids", "sudo_attempt"}
 )

@@ -75,7 +75,9 @@ def _count_typos(misspelt: str, known: str) -> int | None:
     swapped = misspelt[:2] == known[1::-1]
     if abs(len(misspelt) - len(known)) > allowed or not (misspelt[:1] == known[:1] or swapped):
         return None
-    if len(set(misspelt) ^ set(known)) > 2 * allowed:  # A typo changes two letters at most.
+    # One typo adds at most two letters to the difference of the letter sets. So rule out distant
+    # names here, before computing the slower distance.
+    if len(set(misspelt) ^ set(known)) > 2 * allowed:
         return None
     distance = _distance(misspelt, known)
     return distance if distance <= allowed else None
@@ -110,6 +112,7 @@ def _match_by_prefix(name: list[str], known: Iterable[str]) -> str | None:
     longer = [candidate for candidate, words in candidates.items() if words[: len(name)] == name]
     if len(name) == 1 or not longer:
         return None
-    # `etcd_root` means etcd_root_password; the other candidates extend that.
+    # Suggest the shortest candidate only if all others extend it. For example, `etcd_root` gives
+    # etcd_root_password, not etcd_root_password_generation.
     shortest = min(longer, key=len)
     return shortest if all(candidate.startswith(shortest) for candidate in longer) else None
