@@ -163,7 +163,7 @@ _STATUSES: Final = {
     "arrived": ("all members have arrived", "not all, or it is not known"),
     "backups": ("all targets were read", "one was not"),
 }
-"""The meanings of the exit statuses, from 0 on."""
+"""The meanings of each command's exit statuses. The position of a text is its status."""
 
 _NARROWEST, _WIDEST = 40, 100
 _INTRODUCTION: Final = (
@@ -268,7 +268,8 @@ def command_parser(name: str) -> _Parser:
         description=_wrap(f"{purpose[0].upper()}{purpose[1:]}."),
         epilog=_epilog(name),
         formatter_class=argparse.RawDescriptionHelpFormatter,
-        # As an abbreviation, --root-password would invite a password on the command line.
+        # Allow no abbreviations beside the password flags. A flag that could be typed as
+        # --root-password would invite users to put the password itself on the command line.
         allow_abbrev=PASSWORD_FLAGS not in arguments,
     )
     failure = UNREADABLE if name in _STATUSES else 1
@@ -301,7 +302,8 @@ def parse(words: list[str]) -> dict[str, Any]:
     parser = command_parser(name)
     found, extra = parser.parse_known_args(rest)
     if extra and "directory" in found:
-        # In `monitoring prod --at X DIR`, argparse has taken `prod` for the directory.
+        # In `monitoring prod --at X DIR`, argparse has taken `prod` for the directory and left DIR
+        # over. So parse again in the mode that allows flags between positional arguments.
         found, extra = parser.parse_known_intermixed_args(rest)
     if extra:
         problem = suggestions.explain_unknown_arguments(extra, COMMANDS[name][1].split())
@@ -309,10 +311,11 @@ def parse(words: list[str]) -> dict[str, Any]:
     if name == "init" and found.asks_sudo and found.files_only:
         parser.error("--files-only asks nothing, so it takes no -K")
     if "directory" in found and found.stack is None and str(found.directory) in rest:
-        # `monitoring prod` must not write the keys of the selected stack into ./prod.
+        # If the user forgets DIR, as in `monitoring prod`, argparse takes the stack's name for the
+        # directory. Refuse that, or the selected stack's keys would be written into ./prod.
         first = getattr(found, "name", str(found.directory))
-        # A word with a slash cannot be a client's name. It is then the directory, and the word
-        # before it is the client.
+        # For `client`, a last word with a slash cannot be a client's name. It is therefore the
+        # directory, the word before it is the client, and no argument is missing.
         is_complete = "name" in found and "/" in str(found.directory)
         if not is_complete and _is_stack(first):
             fix = f"If {found.directory} is the directory, write ./{found.directory}"

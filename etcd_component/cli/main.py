@@ -34,7 +34,8 @@ def main() -> int:
         return UNREADABLE
     except SystemExit as end:
         return UNREADABLE if end.code else 0
-    # `init` selects its stack, so the commands after it need no name.
+    # `init` makes its stack the selected one, so omit the stack's name from the commands that
+    # `init` advises.
     stack = "" if arguments["command"] == "init" else arguments.get("stack") or ""
     with advised_commands.with_arguments(stack, asks_sudo=arguments.get("asks_sudo", False)):
         return _run_with_log(arguments)
@@ -53,7 +54,8 @@ def _run_with_log(arguments: dict[str, Any]) -> int:
 def _run(arguments: dict[str, Any]) -> int:
     name, function, failure = (arguments.pop(key) for key in ("command", "function", "failure"))
     module, _, function = function.partition(".")
-    # Turn these signals into an exception, so that files with private keys are removed.
+    # Turn SIGTERM and SIGHUP into an exception, so that the cleanup code runs and removes temporary
+    # files with private keys.
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(signal_number, lambda *_: sys.exit(UNREADABLE))
     try:
@@ -83,7 +85,8 @@ def _reporting_local_failures() -> Iterator[None]:
     try:
         yield
     except OSError as error:
-        # The package `ssh` takes long to import, and most commands do not need it.
+        # Import the package `ssh` only here, because it is slow to load and most commands do not
+        # need it.
         from etcd_component.ssh.workstation import local_failures
 
         local_failures.raise_if_local(error)

@@ -105,8 +105,8 @@ def selected_stack() -> str:
     Raises ReportedError.
     """
     if named := os.environ.get("PULUMI_STACK"):
-        # Pulumi may resolve a bare name in this variable to another organization than the same name
-        # after `--stack`, so name the organization if they differ.
+        # In PULUMI_STACK, a bare name such as `prod` may mean a stack of another organization than
+        # `--stack prod` does. In that case return the name with its organization.
         return selected_namesake(named) or named
     try:
         return _shorten_stack_name(backend.full_name(""))

@@ -53,5 +53,6 @@ def _uses_passphrase(declared: Mapping[str, str]) -> bool:
         return True
     fallback = os.environ.get("PULUMI_FALLBACK_TO_STATE_SECRETS_MANAGER", "")
     backend = project.backend_url()
-    # Without a backend, Pulumi logs in to its cloud.
+    # If no backend is set, Pulumi logs in to Pulumi Cloud. So treat that case like Pulumi Cloud,
+    # whose default is not a passphrase.
     return bool(backend) and not project.is_cloud(backend) and fallback.lower() not in {"1", "true"}

@@ -96,7 +96,9 @@ class Stack:
             raise
         except ReportedError:
             log_ignored()
-            return UNAVAILABLE  # A damaged state must not hide the backups.
+            # Continue without the state, so that the backups can still be found through the
+            # inventory.
+            return UNAVAILABLE
 
     @property
     def terms(self) -> Terms:
@@ -213,7 +215,9 @@ class Stack:
         agent, passphrase = os.environ.get(AGENT_VARIABLE), self._get("sshPrivateKeyPassphrase")
         host = HostConfig(login.host, login.host, login.port, login.user)
         try:
-            # Take the last candidate, which is the SSH agent if the key has a certificate.
+            # `named_keys` lists the SSH agent last if the key has a certificate and the agent holds
+            # the key. Take the last entry, because the built-in SSH client can use a certificate
+            # only through the agent.
             *_, key = keys.named_keys(Path(file).expanduser(), host, agent, passphrase)
         except LoginError as error:
             raise ReportedError("--ssh-key: " + join("; ", error.findings[0])) from None

@@ -17,7 +17,7 @@ _HEADING, _QUESTION, _CONTEXT, _LINK, _OPENING = 3, 5.5, 1, 1.5, 1.5
 """The weight of a term in each field, relative to 1 in a body of the usual length."""
 _USUAL_LENGTH: Final = 80
 _PRIORS: Final = {"move-in": 0.75, "programs": 0.75, "reference": 0.65, "alerts": 0.55}
-"""The lower weights of the parts and pages that are not guides to everyday tasks."""
+"""The factors that lower the score of parts and pages which are not guides to everyday tasks."""
 
 
 @dataclass(frozen=True)

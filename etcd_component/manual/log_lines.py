@@ -10,13 +10,19 @@ _QUOTE_OR_HEADING: Final = re.compile(r'(?m)`(.+?)`|"(.+?)"|^##+ (.+)')
 _COMMAND_OR_SETTING: Final = re.compile(r"etcd[-_]|\w+ctl |pulumi |ss |eval |export |\S*$")
 
 LOG_LINE: Final = re.compile(r'etcdserver|(?:error|panic):|"msg"|(?:\b\w+\W+){8}\w', re.ASCII)
-"""Matches a text in lower case that has the marks of a log, or is longer than a question."""
+"""Matches lower-case text that looks like a pasted log line.
+
+Such text has a typical word of a log, or more than eight words.
+"""
 FIELD: Final = re.compile(r'"(?:msg|error)": ?"((?:[^"\\]|\\.)*)')
 """The fields of a JSON log line that say what has happened."""
 VALUE: Final = re.compile(
     r"\w+://\S+|\d+(?:\.\d+){3}[:\d]*|\d+[-:/]\d[\d:.,tz/+-]*|\b(?=[a-f]*\d)[\da-f]{8,}\b", re.ASCII
 )
-"""URLs, addresses, times and IDs, which must not match those in the manual's examples."""
+"""Matches URLs, addresses, times and IDs.
+
+They are removed from a question, because they could match the manual's examples by chance.
+"""
 
 
 def messages() -> list[str]:

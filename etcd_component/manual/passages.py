@@ -23,7 +23,7 @@ _REFERS_BACK: Final = r"(?:Its?|That|Th[eo]se|They|Their|This|Then|Otherwise|So|
 _SENTENCES: Final = re.compile(
     rf'(?:`[^`]*`|"[^"]*"|\([^)]*\)|.)+?(?:[.?] (?!{_REFERS_BACK}.*\.)|$)'
 )
-"""A sentence, with the following ones that make no sense without it."""
+"""Matches a sentence, plus the next ones if they begin with a word such as "It" or "Then"."""
 _WHOLE: Final = re.compile(r'(?:[A-Z\d`"]|etcd|systemd|vip-).* .* .*[.?]')
 _LEAD_IN: Final = re.compile(r"(?i)(?!.*\b(?:this|these|follow\w*)\b)((?:\S+ ){6,}\S{5,}):")
 """A sentence before a block of code that is complete without the block."""

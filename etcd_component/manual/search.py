@@ -34,7 +34,7 @@ class Weights:
     rarest: float = 2.7
     """The cap on a term's weight, so that an incidental rare term does not outweigh the subject."""
     heading: float = 0.5
-    """By how much the score grows if the question contains the whole heading."""
+    """The largest relative increase of a score, for a question with the heading's words."""
     least_coverage: float = 0.3
     """The share of the question that a section must contain to be a hit."""
     quote: int = 6

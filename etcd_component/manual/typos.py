@@ -7,7 +7,10 @@ from typing import Final
 from etcd_component.manual import words
 
 CHECKED: Final = re.compile(rf"{words.SPELLING.pattern}|\b[a-z]{{4,}}\b", re.ASCII)
-"""A known phrase, or a word that may be corrected. A shorter word is too close to many others."""
+"""Matches a phrase of `words.SPELLING`, or a word of four or more letters.
+
+Shorter words are never corrected, because they are one typo away from too many others.
+"""
 ONLY_SWAPS: Final = 4
 """The word length at which only swapped letters are corrected, as other edits match too much."""
 

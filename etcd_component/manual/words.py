@@ -12,7 +12,10 @@ VAGUE: Final = re.compile(
 )
 """Terms that say little about the subject, however rare they are."""
 NAME: Final = re.compile(r"etcd(?!server$)\w{5,}")
-"""The name of an alert or a parameter. Such a term is never incidental to a question."""
+"""Matches the name of an alert or a parameter.
+
+The search does not cap the weight of such a term.
+"""
 FILLERS: Final = re.compile(
     r"a|an|and|any|are|as|at|be|been|but|by|can|could|did|do|does|for|from|get|gets|got|has|have"
     r"|how|i|if|in|into|is|it|its|keeps|me|my|of|on|or|our|please|s|should|that|the|there|this|to"
@@ -26,7 +29,8 @@ FILLERS: Final = re.compile(
 SPELLINGS: Final = {
     r"(?:fail(?:ing|ed|s)?|refuses|unable) to (?:re)?start|start(?:up)? fail\w*": "not start",
     r"can['\u2019]?t|cannot|unable|[a-z]{2,6}n\Wt|wont": "not",
-    # Every page is about etcd and a cluster, so these words count only as the subject or object.
+    # Every page is about etcd and a cluster. So drop these words where they only say where
+    # something happens, as in "add a node to the cluster".
     r"(?:from|to|in|into|of) (?:(?:an?|the|my|our|existing|running|etcd) )*cluster": "",
     r"etcd-cluster": "",
     r"etcd clusters?": "cluster",

@@ -11,10 +11,10 @@ DIRECTORY = str(CONFIGURATION)
 
 
 _DELAY = "5s"
-"""How far queries and rules look back, so that all samples have arrived.
+"""How far in the past queries and rules are evaluated, so that all samples have arrived.
 
-VictoriaMetrics makes samples searchable after two seconds. By default both programs wait 30, and
-every alert would fire that much later.
+VictoriaMetrics makes samples searchable after two seconds. The default of both VictoriaMetrics and
+vmalert is 30 seconds, which would delay every alert.
 """
 
 _TLS_FLAGS = (
@@ -71,12 +71,13 @@ def alerts_unit(monitor: Monitor) -> str:
         f"-rule.evalDelay={_DELAY}",
         *_client_flags(monitor),
         "-enableTCP6",
-        # Alerts link to vmalert's own pages, which VictoriaMetrics proxies.
+        # Alerts link to vmalert's own pages. VictoriaMetrics proxies those pages, so use its URL
+        # for the links.
         f"-external.url={monitor.url}",
         *(f"-notifier.url={alertmanager}" for alertmanager in monitor.alertmanagers),
         *([] if monitor.alertmanagers else ["-notifier.blackhole"]),
     ]
-    # vmalert has nothing to evaluate without the store.
+    # vmalert has nothing to evaluate without VictoriaMetrics, so start that unit first.
     after = f" {STORE}\nWants={STORE}"
     return _unit(ALERTS, "vmalert for etcd", ["/usr/bin/vmalert", *flags], "512M", after)
 

@@ -12,10 +12,11 @@ _ALERT = "EtcdNoFailureTolerance"
 
 
 def zone_rules(cluster: MonitoredCluster, runbook_url: str) -> Iterator[dict[str, Any]]:
-    """Yield a recording rule and an alert for each zone with voters.
+    """Yield a recording rule for each zone with voters, and an alert for some zones.
 
-    The rule records how many more voters could fail after the zone's loss. The alert fires if that
-    is below 0.
+    The rule records how many more voters could fail after the zone's loss. The alert fires if a
+    missing voter brings that number below 0. A zone whose loss always ends the quorum gets no
+    alert.
     """
     zones = Zones({each.ins: each.zone for each in cluster.members if each.zone})
     voters = [each.ins for each in cluster.members if each.role == "voter"]
@@ -29,7 +30,8 @@ def zone_rules(cluster: MonitoredCluster, runbook_url: str) -> Iterator[dict[str
         margin = f"(count(max by (ins) ({up})) or vector(0)) - {needed}"
         labels = {"cls": cluster.name, "job": JOB, "zone": zone}
         yield {"record": _MARGIN, "expr": margin, "labels": labels}
-        # Omit the alert if the cluster can never survive this zone's loss. Previews warn of that.
+        # If the cluster can never survive this zone's loss, omit the alert, because no repair of a
+        # member would clear it. Previews warn of such a layout instead.
         if len(others) >= needed:
             yield _alert(outside, margin, labels, runbook_url)
 

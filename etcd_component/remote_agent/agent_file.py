@@ -13,7 +13,7 @@ _DIRECTORY = Path(".etcd-node")
 PATH = str(_DIRECTORY / "agent")
 """Where `put` writes the archive."""
 _TIMESTAMP = (1980, 1, 1, 0, 0, 0)
-"""The earliest date of a zip archive."""
+"""The fixed date of every file in the archive, which is the earliest that zip allows."""
 
 _MAIN = """\
 import sys
@@ -46,7 +46,7 @@ def pack(directory: Path) -> bytes:
     contents = {"__main__.py": _MAIN.encode(), "etcd_component/__init__.py": b""}
     for package in PACKAGES:
         for path in (directory / package).rglob("*.py"):
-            # Lock files of editors are dangling links.
+            # Skip the lock files of editors, which are dangling links.
             if path.is_file():
                 text = path.read_text(encoding="utf-8")
                 contents[f"etcd_component/{path.relative_to(directory).as_posix()}"] = text.encode()

@@ -22,13 +22,13 @@ class Call(NamedTuple):
     name_flag: str = "--name"
     """The option that takes the instance's name; empty if the command takes no name."""
     answers_despite_failure: Callable[[Mapping[str, Any]], bool] = lambda _: False
-    """A test of whether a document counts as an answer despite a non-zero exit status."""
+    """A function that says whether a JSON document is valid despite a non-zero exit status."""
 
 
 _report = partial(Call, has_proof=False, name_flag="")
-"""A read-only command that also works on a node that belongs to no stack yet.
+"""Builds the `Call` of a read-only command that also works on a node without a stack.
 
-Its JSON document proves that it has run, so it needs no `[... done]` line.
+The command's JSON document proves that it has run, so it needs no `[... done]` line.
 """
 _rotation = partial(Call, 150, name_flag="--instance")
 
@@ -41,17 +41,19 @@ CALLS: Final = {
     "defrag": Call(3 * 3600, "space"),
     "disarm": Call(3 * 3600),
     "endpoint": Call(40, "serving"),
-    # The agent reports within 12 s of its start, whatever hangs, and the login may take 9 s.
+    # The timeout covers the login (up to 9 s) and the agent, which reports within 12 s even if a
+    # check hangs.
     "facts": _report(25, "schema"),
     "handshakes": Call(330, "rejected"),
     "hold": Call(150),
-    # Each password takes etcd a moment to check.
+    # The timeout is long, because etcd takes a moment to check each password that is tried.
     "inspect": _report(90, found.KEY),
     "interim-users": _rotation("interim"),
     "leave": Call(600),
     "outdated-logins": _rotation("outdated"),
     "place-leader": Call(90),
-    # A slow disk takes 20 s, and slow package repositories 40 s.
+    # The timeout allows for the tests of a slow disk (20 s) and of slow package repositories (40
+    # s).
     "preflight": Call(130, "passed", answers_despite_failure=lambda result: not result["passed"]),
     "release": _rotation(),
     "renewals": Call(330, "reading"),

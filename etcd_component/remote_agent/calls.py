@@ -222,8 +222,8 @@ def _parse_answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
         return CallAnswer(agent, output, document)
     if status and document and call.answers_despite_failure(document):
         return CallAnswer(agent, output, document)
-    # A forced command may echo its input, which has secrets. Those are only in JSON or after the
-    # program's text, so it is safe to quote the first line up to any `{`.
+    # A forced command may echo its input, which has secrets. The secrets are only in JSON or after
+    # the program's text, so quote only the first line, and only up to any `{`.
     first = stdout.strip().partition("\n")[0].partition("{")[0].strip()[:200]
     reason = (
         failure_reason(agent.login, status, stderr, first) if status else _not_run_failure(first)
@@ -235,7 +235,8 @@ def _split(stdout: str, key: str) -> tuple[dict[str, Any], str]:
     """Return the last line that ends in a JSON object with this key, and the other lines."""
     lines = stdout.split("\n")
     for index in reversed(range(len(lines))) if key else ():
-        # Another program may have printed text without a newline before it.
+        # Another program may have printed text without a newline before the JSON, so skip to the
+        # first `{"`.
         _, start, rest = lines[index].partition('{"')
         if key in (document := json_object(start + rest)):
             return node_output.mark_commands_in_json(document), "\n".join(

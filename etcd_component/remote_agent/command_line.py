@@ -50,8 +50,9 @@ exec "$python" -ISXutf8 -c {program} {name} "$@" </dev/null
 }}
 """
 
-# Steps record this script, so a change to it uploads every file again. The temporary file is named
-# so that the agent does not take it for one of its own files.
+# Avoid editing this script: steps record it in the state, so any change makes Pulumi upload every
+# file again. The temporary file is named `.upload-*`, so that the agent does not take it for one of
+# its own files.
 _RECEIVE = (
     'umask 077; d=$(dirname "$1") && mkdir -p "$d" && t=$(mktemp "$d/.upload-XXXXXX") || exit;'
     ' cat >"$t" && [ "$(sha256sum <"$t")" = "$2  -" ] && mv -fT "$t" "$1" && exit;'
@@ -146,7 +147,7 @@ def _pipe_program(
 
 
 def _python(code: str, argv: Sequence[str], *, sudo: bool) -> str:
-    # RHEL's sudo removes /usr/local from PATH.
+    # RHEL's sudo removes /usr/local from PATH, so add it again to find a Python there.
     shell = f'PATH=/usr/local/bin:$PATH; {_CHOOSE_PYTHON}; exec "$python" -ISXutf8 -c "$@"'
     return command_line([*sudo_prefix(sudo=sudo), "sh", "-c", shell, "sh", code, *argv])
 

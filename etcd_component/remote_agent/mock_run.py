@@ -51,7 +51,8 @@ def read(line: str) -> Run[Options] | None:
     """
     words = shlex.split(without_sudo(line).replace("\\\n", " "))
     match words:
-        # The forms of `command_line.start_script` and `command_line.if_present_script`.
+        # The first case is the command line for `command_line.start_script`, and the second that
+        # for `command_line.if_present_script`.
         case ["sh", "-s", "--", "claim" | "uninstall" as word, upload, check, *options]:
             is_monitor = PurePosixPath(upload).name.startswith(MONITOR.name)
             run = _run(MONITOR if is_monitor else NODE, word, options)

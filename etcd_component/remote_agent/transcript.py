@@ -84,7 +84,9 @@ def subject(step: str) -> str:
 def prefix_subject(step: str, line: str) -> str:
     """Prefix a line with the step's subject, unless it already begins with a member's name."""
     if member := _MEMBER.match(line):
-        # The step for a lost member runs on another member of its cluster.
+        # Keep the line if it names the step's own member or a member of the step's cluster. With a
+        # colon, any member of the same cluster counts, because the step for a lost member runs on
+        # another member.
         owner = member["cluster" if member["colon"] else "name"]
         if step.startswith(f"{owner}-") or member["cluster"] == subject(step):
             return line
@@ -106,7 +108,8 @@ def warnings(step: str, lines: Iterable[str]) -> Iterator[Message]:
 def _apply_annotation(plain: Message, annotation: str) -> Message:
     if not annotation:
         return plain
-    # Another program of the login may have written into the annotation's line and damaged it.
+    # Another program of the login may have written into the annotation's line. If the annotation is
+    # damaged, return the warning without it.
     with ignoring(ValueError, TypeError, KeyError):
         fields = json.loads(annotation)["warning"]
         down = tuple(map(str, fields["down"]))

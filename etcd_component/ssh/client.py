@@ -41,7 +41,7 @@ UNREACHABLE = 255
 """Exit status of `ssh` if it cannot log in."""
 _DIAL_SECONDS = 4
 _START_SECONDS = 1
-"""If a command does not start in this time, its shared connection is tested."""
+"""The seconds to wait for a command's first output before its shared connection is tested."""
 
 _NODE, _BASTION = "node", "bastion"
 _Stream = BinaryIO | socket.socket | int
@@ -53,7 +53,11 @@ It proves the login, and separates the command's output from that of the shell's
 """
 _SUDO = "sudo -n "
 _SUDO_WITH_MARK = f"""{_SUDO}sh -c 'echo {_STARTED}; exec "$@"' sh """
-"""A sudo that prints the mark again, which ends PAM's output and proves that sudo has worked."""
+"""A sudo prefix that prints `_STARTED` a second time, as root.
+
+That second mark proves that sudo has worked, and separates PAM's messages from the command's
+output.
+"""
 WENT_AWAY = (
     "the machine went away during the command, or only the connection did; `etcd-cluster status`"
     " shows which. Repeat the command once the login works"
@@ -61,7 +65,10 @@ WENT_AWAY = (
 """The last line of the log if the connection has ended after the start of a command."""
 
 _OTHER_USER = re.compile(r'^Please login as the user "([\w.-]+)" rather than.*', re.MULTILINE)
-"""The output of the forced command that cloud-init puts on root's key. It then sleeps for 10 s."""
+"""Matches the answer of a cloud image that wants a login as another user than root.
+
+It comes from a forced command that cloud-init puts on root's key, and that then sleeps for 10 s.
+"""
 
 _NO_CAUSE = re.compile(r"(\s|\w+_exchange_identification: .*\n|stdio forwarding failed)*")
 """Matches a log of `ssh` that says only that the connection was closed, and not why."""
@@ -124,9 +131,11 @@ class SshClient:
                 [*argv, line],
                 label=label,
                 env=_promptless_environment() | sudo_password.environment(),
-                cwd=paths.program_directory(),  # The stack's key file may be relative.
-                # With a bastion, `ssh` starts a second process. A session of their own lets `kill`
-                # end both.
+                # Run in the Pulumi program's directory, because the stack's key file may be
+                # relative to it.
+                cwd=paths.program_directory(),
+                # With a bastion, `ssh` starts a second process. Put both into a new session, so
+                # that `kill` can end them together.
                 start_new_session=True,
                 **streams,
             )
@@ -134,7 +143,8 @@ class SshClient:
     def with_host_keys(self, login: Login, alias: str = _NODE) -> Login:
         """Return the login with the host keys that a connection has learned on first use."""
         if login.first_use and not login.host_key:
-            # `ssh` continues even if it cannot store the key, so check that it could.
+            # `ssh` continues even if it cannot store the learned host key. So check for a full or
+            # read-only local disk before reading the key.
             local_failures.require_writable(self.directory.parent)
             known = (self.directory / f"{alias}.known").read_text(encoding="utf-8")
             line = next((each for each in known.splitlines() if each.startswith(alias)), "")
@@ -172,7 +182,8 @@ def _write_client(
 ) -> SshClient:
     try:
         directory.mkdir(mode=0o700)
-    except FileNotFoundError:  # The directory above it was removed with all keys in it.
+    # The run's cleanup has removed the parent directory with its keys, so write no new ones.
+    except FileNotFoundError:
         raise InspectionError("this run has ended") from None
     if login.uses_openssh:
         return SshClient(directory, login, dial_seconds)
@@ -271,9 +282,9 @@ def unlocks(passphrase: str, key: str) -> bool:
 def _decrypt(key: Path, passphrase: str) -> bool:
     """Remove the passphrase from a copy of a key; return False if the passphrase is wrong.
 
-    The copy then stays encrypted, and `ssh` skips it. `ssh` itself takes a passphrase only from a
-    terminal or from a program, and a program of ours could not run where the temporary directory is
-    mounted with noexec.
+    With a wrong passphrase the copy stays encrypted, and `ssh` skips it. The key is decrypted in
+    advance because `ssh` takes a passphrase only from a terminal or an askpass program, and we
+    could not run such a program from a temporary directory that is mounted with noexec.
     """
     if shutil.which("ssh-keygen") is None:
         raise InspectionError("`ssh-keygen` is not installed on this machine")
@@ -281,7 +292,8 @@ def _decrypt(key: Path, passphrase: str) -> bool:
         ["ssh-keygen", "-p", "-N", "", "-f", str(key)],
         input=f"{passphrase}\n".encode(),
         env=_promptless_environment(),
-        # Without a terminal, it reads the passphrase from its standard input.
+        # Detach `ssh-keygen` from the terminal, so that it reads the passphrase from its standard
+        # input.
         start_new_session=True,
         capture_output=True,
         check=False,
@@ -372,7 +384,7 @@ def run_session(
         seconds += sudo_password.SECONDS
     try:
         stdout, stderr = exchange.communicate(process, stdin, seconds)
-    except OSError:  # The file with the input cannot be read.
+    except OSError:  # The file with the input cannot be read, so end `ssh` before raising.
         abort(process)
         raise
     except subprocess.TimeoutExpired as expired:
@@ -476,7 +488,8 @@ def _diagnose_closed_connection(client: SshClient, seconds: float) -> str:
         return ""
     lines = [found[0] for found in _CAUSE.finditer(log)]
     greetings = [line for line in lines if line.startswith(GREETED)]
-    # The first greeting is the bastion's, if there is one.
+    # `ssh` logs one `GREETED` line for each sshd that answers. With a bastion the first is the
+    # bastion's, so skip it.
     of_machine = greetings[bool(client.login.bastion) :]
     return "".join([*of_machine, *(line for line in lines if line not in greetings)])
 
@@ -517,7 +530,8 @@ def other_user_advice(log: str) -> str:
 
 def kill(process: subprocess.Popen[bytes]) -> None:
     """Kill an `ssh` process, with the one that it may have started for a bastion."""
-    # The process may have exited already. macOS then answers EPERM until it is reaped.
+    # Ignore the errors for a process that has already exited. On macOS that is EPERM until the
+    # process is reaped.
     with ignoring(ProcessLookupError, PermissionError):
         os.killpg(process.pid, signal.SIGKILL)
 
@@ -525,7 +539,8 @@ def kill(process: subprocess.Popen[bytes]) -> None:
 def abort(process: subprocess.Popen[bytes]) -> None:
     """Kill an `ssh` process like `kill`, and wait for it."""
     kill(process)
-    # A shared connection holds the pipes until its machine answers, so they are not read.
+    # Close the pipes without reading them to their end. A shared connection keeps them open until
+    # its machine answers, so a read could hang.
     for pipe in filter(None, (process.stdin, process.stdout, process.stderr)):
         with ignoring(OSError):
             pipe.close()

@@ -19,7 +19,7 @@ from etcd_component.ssh.errors import LoginError
 from etcd_component.ssh.workstation import local_failures, tools
 
 _GREETING = b"SSH-2.0-etcd_component\r\n"
-"""The client's first line. Some proxies forward a connection only after they have received it."""
+"""The SSH banner that the probes send. Some proxies forward a connection only after a banner."""
 
 _OFFER_SECONDS = 2.0
 _SCAN_SECONDS = 2

@@ -69,8 +69,8 @@ def interpreter(login: Login, **more: str) -> list[str]:
     `more` adds further NAME=VALUE words.
     """
     values = dict(_words(login, "host", ""))
-    # Keep words with empty values, because a saved plan fixes the number of words before the login
-    # is known.
+    # Keep words with empty values, so that the list always has the same length. A plan that Pulumi
+    # has saved (`--save-plan`) fixes that length, possibly before the login is known.
     values |= _words(login.bastion or Login("", OWN_PORT, OWN_USER), _BASTION, f"{_BASTION}_")
     words = [f"{name}={value}" for name, value in values.items()]
     return ["/bin/sh", "-c", script(), NAME, *words, *(f"{k}={v}" for k, v in more.items())]

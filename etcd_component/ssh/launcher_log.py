@@ -17,13 +17,17 @@ _CLOSINGS: Final = (
     re.compile(r"Connection (?:closed|reset) by UNKNOWN port|UNKNOWN port \d+: Broken pipe"),
     re.compile(r"(kex|ssh)_exchange_identification: "),
 )
-"""The lines that `ssh` prints when its proxy ends; either or both, depending on its version.
+"""The two kinds of lines that `ssh` prints when its proxy ends.
 
-The pipe is broken if the proxy ends before `ssh` has written its first line.
+Depending on its version, `ssh` prints either or both. "Broken pipe" appears if the proxy ends
+before `ssh` has sent its first line.
 """
 _NO_FORWARDING: Final = re.compile(r"stdio forwarding (request )?failed", re.IGNORECASE)
 GREETED: Final = "debug1: Authenticating to "
-"""The start of the log line that shows that an sshd has answered. Release 0.7 does not print it."""
+"""The start of the log line of `ssh` that shows that an sshd has answered.
+
+The line is missing from logs of the launcher of this package's release 0.7.
+"""
 _NOISE: Final = re.compile(
     r"UNKNOWN port|_exchange_identification: |^debug\d: |^Warning: Perm|^\*\* "
     r"| line \d+: (Unsupported|Deprecated) option"

@@ -1,8 +1,8 @@
 """The command `defrag`: defragment one member after another, and disarm the alarm NOSPACE.
 
-Members, logins and root's password come from the state. Each call runs this package's agent, and
-sends it if needed, so the installed agent may be older. Each node checks the cluster, and waits for
-its own turn.
+Members, logins and root's password come from the state. Each call runs this package's version of
+the agent, `etcd-node`, and sends it if needed, so an older installed agent does no harm. Each node
+checks the cluster itself, and waits until it may pause its member.
 """
 
 import json
@@ -70,7 +70,7 @@ class _Survey:
     declared: dict[int, DesiredMember]
     """The stack's members, by member ID."""
     source: DesiredMember
-    """The member whose node has answered."""
+    """The member whose node has reported this list of members."""
 
 
 class _Sweep:
@@ -113,7 +113,8 @@ class _Sweep:
         terminal.show(f"{self._cluster.name}: {format_size(reclaimed)} reclaimed in all")
         if self._has_seen_alarm or any(decide.is_full(each) for each in after):
             self._disarm(survey)
-        # If the alarm was raised, the node that disarmed it has already reported that.
+        # Mention the alarm only if it was never seen. Otherwise `_disarm` has already printed the
+        # node's report about it.
         if not self._has_seen_alarm:
             terminal.show("the alarm NOSPACE is not raised")
 
@@ -220,7 +221,8 @@ class _Sweep:
         if not reading.error:
             self._logins = logins
         if logins.rejected and not takes_writes:
-            self._try_to_disarm(member)  # That may bring writes back without a restart.
+            # Disarming NOSPACE may bring writes back without a restart, so try that first.
+            self._try_to_disarm(member)
             _, takes_writes = defrag_logins.read_etcd(self._stack, self._cluster)
         if logins.rejected and takes_writes:
             fix = Remedy(
@@ -252,9 +254,11 @@ class _Sweep:
             )
 
     def _may_restart(self, member: DesiredMember, reading: ScopesReading) -> bool:
-        """Return whether the node may defragment the member by a restart.
+        """Return whether the node may restart the member in order to defragment it.
 
-        Until its rollout has finished, a member may run an older release than the state says.
+        A restart is needed for releases that defragment unsafely, and for Kubernetes as a client. A
+        member whose last update has not finished counts too, because it may still run an older
+        release than the state says.
         """
         return (
             defragments_unsafely(member.version)
@@ -285,11 +289,11 @@ class _Sweep:
             raise ReportedError(decision.append_rule(message))
 
     def _disarm(self, survey: _Survey) -> None:
-        """Disarm NOSPACE from the member that can best explain a failure.
+        """Disarm NOSPACE from the node that can give the best advice if disarming fails.
 
-        Prefer a member whose quota is lower than that of the others, because its node can advise
-        how to apply the higher one. Otherwise, if even the smallest database file is full, take its
-        member: that file shows best how much a defragmentation cannot reclaim.
+        Prefer a member that has missed an update to a higher quota, because its node advises
+        running that update. Otherwise, if even the smallest database file is full, use the member
+        with that file: its size shows best how much data remains after a defragmentation.
         """
         known = [each for each in survey.members if each.id in survey.declared and not each.error]
         highest = max(each.quota for each in survey.members)
@@ -303,7 +307,8 @@ class _Sweep:
     def _try_to_disarm(self, member: DesiredMember) -> None:
         """Try to disarm NOSPACE, and ignore a failure.
 
-        Disarming stops no member, and it suffices if the only full member is the one that is down.
+        Disarming stops no member, so it is safe even when a defragmentation is not. It brings
+        writes back if the only full member is down.
         """
         with ignoring(CallError):
             self._show(self._call(member, "disarm", seconds=_TRY_SECONDS))

@@ -16,7 +16,7 @@ from etcd_component.status.collect.servers import HostedClient
 from etcd_component.text.words import join_words
 
 _Members = dict[str, tuple[Scope, Server]]
-"""The members of Patroni by their keys."""
+"""The scope and the record of each Patroni member, by the member's key in etcd."""
 
 
 @dataclass(frozen=True)
@@ -24,7 +24,9 @@ class TriedLogins:
     """The problems with the logins of Patroni's running members, as clauses for a message."""
 
     rejected: list[str] = field(default_factory=list)
+    """A clause for each Patroni member whose login etcd has rejected."""
     unknown: list[str] = field(default_factory=list)
+    """Clauses about the Patroni members whose logins could not be confirmed."""
 
 
 def read_etcd(stack: Stack, cluster: DesiredCluster) -> tuple[ScopesReading, bool]:
@@ -36,7 +38,11 @@ def read_etcd(stack: Stack, cluster: DesiredCluster) -> tuple[ScopesReading, boo
 
 
 def try_logins(stack: Stack, cluster: DesiredCluster, reading: ScopesReading) -> TriedLogins:
-    """Test the logins in Patroni's files on the servers in `hosts`. Changes nothing."""
+    """Test whether etcd accepts the logins in Patroni's configuration files.
+
+    The test runs on the database servers that each client lists in its setting `hosts`, and changes
+    nothing.
+    """
     if reading.error:
         return TriedLogins(unknown=[f"Patroni's keys cannot be read ({reading.error})"])
     members = members_below(reading, "/")
@@ -69,7 +75,8 @@ def _requests(stack: Stack, cluster: DesiredCluster, members: _Members) -> Itera
         if not (keys and client.delivery and client.name in cluster.patroni_clients):
             continue
         for server in client.delivery.servers:
-            # `--ssh-user` and `--ssh-key` also apply to a server that shares the nodes' user.
+            # If a database server has the same SSH user as etcd's nodes, apply `--ssh-user` and
+            # `--ssh-key` to its login too.
             login = stack.login(server.login) if server.login.user in node_users else server.login
             delivery = replace(client.delivery, servers=(replace(server, login=login),))
             local = tuple(key for key in keys if server.address in members[key][1].hosts)

@@ -109,7 +109,8 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
             Text("To keep them, delete the cluster from the program and run {pulumi:up} instead.")
         )
         _confirm("Destroy them, too?", "--all")
-    if flags.get("skip_preview") and not flags.get("yes"):  # Pulumi would not ask.
+    # With --skip-preview Pulumi would not ask for confirmation, so ask here.
+    if flags.get("skip_preview") and not flags.get("yes"):
         _confirm(question, "--yes")
     failed = find_unreachable(uninstalls, partial(_relogin, stack))
     if failed:
@@ -127,7 +128,8 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     status = _destroy(stack, previous, uninstalls, failed, question, flags)
     if status == 0:
         _say_what_is_left(previous, failed)
-    # A destroy that has failed may have stopped the members, too.
+    # Even a failed destroy may have stopped the members. So after a failure, repeat the warnings
+    # about PostgreSQL that were shown before the destroy.
     gone = _postgresql_warnings(primaries.describe_finished_destroy, readings)
     if closing := losses if status else gone:
         terminal.paragraphs("", *closing, stream=sys.stderr)
@@ -209,8 +211,9 @@ def _destroy(
     question: str,
     flags: Mapping[str, bool],
 ) -> int:
-    # Skip all deletions of an unreachable machine. One of them lifts the node's protection against
-    # an uninstall (its guard), and a node that is still protected would refuse the uninstall.
+    # Skip every Command of an unreachable machine, not only its uninstall. One of them lifts the
+    # node's protection against an uninstall, and without that Command the node would refuse the
+    # uninstall if it came back.
     editing.skip_uninstalls(stack, [each.urn for each in uninstalls if each.owner in skipped])
     began = time.monotonic()
     try:
@@ -276,7 +279,8 @@ def _report_lost_machines(
 def _warnings(previous: StackRecord, reachable: Collection[str]) -> list[str]:
     """Return the warnings about members that the state lacks, and units that need etcd.
 
-    Only an inspection of the machines can find either.
+    The state shows neither, so the reachable machines are inspected. The units are systemd units
+    that depend on etcd's unit.
     """
     facts = dict(dependent_units.observe(previous, reachable))
     seen = installed_instances.from_facts(previous, facts)
@@ -363,6 +367,6 @@ def describe_manual_uninstall(previous: StackRecord, name: str, host: str) -> st
 def _refuse_during_migration(stack: str) -> None:
     decision = table.decide_during(Operation.MIGRATION, Operation.DESTROY)
     if decision.is_refused:
-        # The name comes before the commands, which are there to be copied.
+        # Put the rule's name before the commands, so that the message ends with the text to copy.
         problem = decision.append_rule(f"{decision.reason}, no changes were made")
         raise ReportedError(problem + f". Run: {_up_and_destroy(stack)}")

@@ -16,7 +16,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY, etcdctl_variables, shell_lines
 
 PASSWORD = "ETCDCTL_PASSWORD"  # noqa: S105 - the variable's name
-"""The only way to pass a password to etcdctl without a prompt or a command-line argument."""
+"""The variable for etcdctl's password, which avoids a prompt and a command-line argument."""
 
 
 def run(stack: str, cluster: str | None) -> None:

@@ -18,8 +18,8 @@ from etcd_component.state import backend, formats, release_0_1
 
 def run(stack: str, *, new_outputs: bool) -> None:
     """Save the state and replace it, in one import. Raises ReportedError."""
-    # `recover` cannot read a state of release 0.1. Ignoring that is safe, because it raises
-    # UnknownFormat only after it has made sure that no run is active.
+    # `recover` raises UnknownFormat for a state of release 0.1. Ignore that error: by then
+    # `recover` has already made sure that no run is active.
     with ignoring(formats.UnknownFormat):
         recover(stack)
     encrypted = backend.export_state(stack, secrets=False, any_format=True)

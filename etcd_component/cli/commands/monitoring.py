@@ -38,8 +38,8 @@ def run(stack: str, directory: Path, at: str | None, runbook_url: str | None) ->
         atomic_write.add_gitignore(directory)
         for path in {(directory / file).parent for file in files}:
             path.mkdir(parents=True, exist_ok=True)
-        # New files are listed before they are written, so that the next run can remove those of an
-        # interrupted one.
+        # Add the new files to the manifest before writing them. If this run is interrupted, the
+        # next run then still knows them, and can remove them.
         _write_manifest(directory, stack, [*dict.fromkeys([*previous, *files])])
         written = atomic_write.write_files(directory, files, bundle.is_secret)
         removed = [path for path in previous if path not in files and _remove(directory, path)]

@@ -39,7 +39,7 @@ from etcd_component.status.collect import nodes
 from etcd_component.text.words import NEW_ADDRESS
 
 SECONDS = 130
-"""The timeout of `sudo -l`, which may have to ask a slow directory service such as LDAP."""
+"""The timeout of `sudo -l`. It is long, because sudo may ask a slow service such as LDAP."""
 _NO_OWNER = "none"
 """A placeholder for the stack's ID, which exists only after the first update.
 

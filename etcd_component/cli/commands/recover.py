@@ -50,11 +50,12 @@ def recover(stack: str) -> dict[str, Any] | None:
     if directory is None or parts.organization or not owner:
         return None
     for lock in sorted((directory / "locks/organization" / owner / name).glob("*.json")):
-        with contextlib.suppress(FileNotFoundError):  # That run has just ended.
+        # The lock disappears if its run has just ended, so ignore a missing file.
+        with contextlib.suppress(FileNotFoundError):
             _remove_stale_lock(lock, stack)
     files = [*(directory / "stacks" / owner).glob(f"{name}.json*")]
-    # Pulumi replaces a checkpoint atomically, but not its `.attrs` file. A killed run can leave
-    # that file empty, and Pulumi then fails, so remove it.
+    # Remove the temporary files of a killed run, and an empty `.attrs` file. Pulumi replaces the
+    # state file atomically, but not the `.attrs` file beside it, and fails if that one is empty.
     for file in files:
         if re.fullmatch(
             rf"{re.escape(name)}\.json(\.gz|\.zst)?(\.bak)?\.?[0-9a-f]+\.tmp", file.name
@@ -113,9 +114,11 @@ def _is_running_since(pid: int, moment: float) -> bool:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
         uptime = float(Path("/proc/uptime").read_text().split()[0])
     except OSError as error:
-        return not isinstance(error, ProcessLookupError)  # Without /proc its start is unknown.
+        # Without /proc the process's start time is unknown, so assume that an existing process is
+        # the run.
+        return not isinstance(error, ProcessLookupError)
     started = now - uptime + int(fields[19]) / os.sysconf("SC_CLK_TCK")
-    # One second of tolerance, because the kernel has the boot time in whole seconds.
+    # Allow one second of tolerance, because the kernel keeps the boot time in whole seconds.
     return fields[0] != "Z" and started <= moment + 1
 
 

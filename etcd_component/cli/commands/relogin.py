@@ -40,7 +40,8 @@ _FLAGS = "--ssh-key FILE, --ssh-user NAME, or both"
 def run(stack: str, host_keys: Collection[str] | None = None, **flags: Any) -> None:
     """Write the launcher, and the logins of the inventory or the flags. Raises ReportedError.
 
-    `host_keys` are the fingerprints of changed host keys. Without other flags, no login changes.
+    `host_keys` are the fingerprints of changed host keys to trust. If no other flag comes with
+    them, the users and private keys in the state stay as they are.
     """
     recover(stack)
     if host_keys:
@@ -206,7 +207,8 @@ def replace_failed(stack: str, failed: Collection[Login]) -> set[Login]:
         configuration = source.configuration()
     except ReportedError:
         log_ignored()
-        return set()  # A destroy needs no valid inventory.
+        # The caller, `destroy`, must work with an invalid inventory too, so just replace no login.
+        return set()
     today = [node.login for node in configuration.nodes.values()] if configuration else []
     state = _recorded_logins(source)
 

@@ -66,7 +66,9 @@ def _check_stack_file(stack: str, options: Sequence[str], state: Mapping[str, An
         size = config_size(backend.configuration(stack))
     except ReportedError:
         log_ignored()
-        return  # Pulumi reports it, or asks for the passphrase.
+        # The configuration cannot be read, so skip the size check. Pulumi will report the error
+        # itself, or ask for the missing passphrase.
+        return
     if size > MAX_BYTES:
         raise ReportedError(
             f"the configuration of the stack {stack} is too large: {size // 1024} KiB, but Linux"
@@ -78,7 +80,8 @@ def _check_stack_file(stack: str, options: Sequence[str], state: Mapping[str, An
 def config_size(values: Mapping[str, str]) -> int:
     """Return the size of PULUMI_CONFIG with these values, in bytes, with its final NUL."""
     text = json.dumps(values, ensure_ascii=False, separators=(",", ":"))
-    # Go's JSON encoder writes each of `<>&` as an escape such as `\u003c`, which is 5 bytes longer.
+    # Pulumi's JSON encoder writes each of `<>&` as an escape such as `\u003c`, so add 5 bytes for
+    # each.
     escaped = sum(text.count(character) for character in "<>&")
     return len(f"PULUMI_CONFIG={text}".encode()) + 1 + 5 * escaped
 
@@ -97,7 +100,8 @@ def _say_how_to_connect(stack: str, before: StackRecord | None, after: StackReco
         which = f" --cluster {min(urls)}" if len(after.clusters) > 1 else ""
         say("", *(f"{name} answers at {url}" for name, url in urls.items() if url))
         say(f"To talk to {min(urls) if which else 'it'}, type or paste:", "")
-        # Set by `make`, whose user may not have this command on PATH yet.
+        # Under `make`, `etcd-cluster` may not be on the user's PATH yet. `make` then sets this
+        # variable to the shell line that fixes that, so print the line first.
         if setup := os.environ.get("ETCD_SHELL_SETUP"):
             say(f"  {setup}")
         say(f'  eval "$(etcd-cluster etcdctl {stack}{which})"', "  etcdctl member list -w table")

@@ -41,7 +41,7 @@ class ResourceChange:
     old: Mapping[str, Any]
     new: Mapping[str, Any]
     keys: Sequence[str]
-    """The inputs that differ, also secret ones."""
+    """The names of the inputs that differ, including secret inputs."""
 
     @classmethod
     def from_metadata(cls, step: Mapping[str, Any]) -> Self | None:
@@ -109,7 +109,8 @@ def _passages(change: ResourceChange) -> Iterator[str]:
     if not is_ours(change.urn):
         old, new = [*_flatten(change.old)], [*_flatten(change.new)]
     elif change.old and change.new:
-        # Standard input has the files for the node. The other inputs only steer the step.
+        # For our own resources, compare only the input `stdin`, which holds the files for the node.
+        # The other inputs only control how the command runs.
         old, new = ([*_flatten(each.get("stdin", ""))] for each in (change.old, change.new))
     else:
         return

@@ -35,7 +35,9 @@ class Messages:
             self._shown.add(new)
             return
         self._messages.append(new)
-        # Without a preview, this is the only chance to warn before clients are interrupted.
+        # A task can normally wait for the end of the update. But if no preview has run, print a
+        # task that is a warning now, because the user has not yet been told that clients may be
+        # interrupted.
         can_wait = new.is_task and (self._follows_preview or new.rank is Rank.NOTE)
         if not (self._is_preview or _outlasts_update(new) or can_wait):
             self._print_if_new(new)
@@ -43,8 +45,8 @@ class Messages:
     def before_step(self) -> None:
         """Print the held warnings that were not shown yet.
 
-        The user can then still interrupt the update. Even a warning that comes with a cluster's
-        summary may precede steps: removals, and the steps of other clusters.
+        The user can then still interrupt the update. This includes the warnings that come with a
+        cluster's final summary, because removals and the steps of other clusters may still follow.
         """
         if not self._is_preview:
             for each in filter(_outlasts_update, self._messages):
@@ -81,7 +83,9 @@ class Messages:
         If it failed or ended with a warning, include the warnings that a success would have
         settled, because one of them may explain the trouble.
         """
-        # `_messages` holds a summary only if that is a warning, as when a primary has changed.
+        # `add` puts an update's summary into `_messages` only if the summary is a warning, as when
+        # a PostgreSQL primary has changed. Any summary there thus means that the update did not go
+        # well.
         went_well = has_succeeded and not any(each.is_summary for each in self._messages)
         for each in self._messages:
             if _outlasts_update(each) or (each.rank >= Rank.WARNING and not went_well):

@@ -34,7 +34,8 @@ class Notices:
             for part in transcript.split_at_proof(step.output)
         )
         self._forms.update(map(_without_numbers, after))
-        # Standard error is read separately, so a notice may also come among the agent's lines.
+        # Pulumi reads standard error separately, so a notice may also come among the agent's lines.
+        # Look for known notices in both parts.
         notices = {_without_numbers(line): line for line in (*before, *after)}
         shown = self._shown_for(subject_of(step.urn))
         unseen = self._forms - {*map(_without_numbers, shown)}
@@ -46,7 +47,8 @@ class Notices:
         # is the agent's conclusion, which two steps may have in common.
         while len(own) > 1 and own[0] in shown:
             del own[0]
-        while len(own) > 1 and own[0] == own[1]:  # Each stage of PAM may print the same text.
+        # Each stage of PAM may print the same text, so drop repeats at the start.
+        while len(own) > 1 and own[0] == own[1]:
             del own[0]
         return own, new
 

@@ -77,9 +77,9 @@ class Phases:
         if result.restarted or result.member == "joined":
             return False
         if step.kind == "declared":
-            # This step prints a line for each user, so many lines are no sign of anything unusual.
-            # Show the lines if it may have deleted users, which happens only when it prunes or
-            # after a restore.
+            # The step `declared` manages etcd's users and prints a line for each, so its number of
+            # lines says nothing. Treat only its first run as routine, and not even that run if it
+            # may have deleted users, which happens when it prunes or after a restore.
             return step.is_creation and not (result.remove or self._is_restore)
         # When the steps `member` and `access` run again, they may start a stopped member or change
         # root's password, so their lines are shown.
@@ -88,8 +88,8 @@ class Phases:
 
 def _phase(step: RunningStep) -> _Phase | None:
     if step.is_deletion:
-        # Check the parent too: the step for an etcd user named `db-1-guard` is named like a
-        # member's step.
+        # The name alone can mislead: the step for an etcd user named `db-1-guard` is named like the
+        # step `guard` of a member. So also check that the step's parent is an instance.
         is_of_member = resource_types.is_within(step.urn, resource_types.INSTANCE)
         return _DELETION_PHASES.get(step.kind) if is_of_member else None
     phase = _PHASES.get(step.kind)

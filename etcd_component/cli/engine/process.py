@@ -41,7 +41,8 @@ def run_in_terminal(words: Sequence[str], read_error: Reader | None = None) -> P
     if read_error:
         return _run(words, output, partial(_read, read=read_error))
     if output and _can_break(_STDERR) and os.path.sameopenfile(_STDOUT, _STDERR):
-        return _run(words, output, None, merges_streams=True)  # One pipe keeps the order of lines.
+        # Both streams go to the same place, so use one pipe, which keeps the lines in order.
+        return _run(words, output, None, merges_streams=True)
     return _run(words, output, partial(_relay, sys.stderr) if _can_break(_STDERR) else None)
 
 
@@ -55,7 +56,9 @@ def _can_break(descriptor: int) -> bool:
 def _relay(stream: TextIO, pipe: IO[str]) -> None:
     """Pass on output as it comes: Pulumi shows its progress with dots on an unfinished line."""
     while output := os.read(pipe.fileno(), io.DEFAULT_BUFFER_SIZE):
-        with ignoring(OSError):  # A full pipe would halt the update.
+        # If our own output cannot be written, drop it and keep reading. Otherwise the pipe would
+        # fill up, and Pulumi would block in the middle of the update.
+        with ignoring(OSError):
             terminal.pass_on(output, stream)
 
 
@@ -118,14 +121,18 @@ def _start(
 
 
 def _read(lines: Iterable[str], read: Reader) -> None:
-    """Read to the end, even after an error: a full pipe would halt the update."""
+    """Pass each line to `read` until the pipe ends, and raise an error of `read` only then.
+
+    If reading stopped early, the pipe would fill up, and Pulumi would block in the middle of the
+    update.
+    """
     failure = None
     for line in lines:
         try:
             read(line.rstrip("\n"))
         except OSError:
             log_ignored()
-            continue  # The terminal is gone, or the disk with our output is full.
+            continue  # The terminal is gone, or the disk with our output is full. Drop the line.
         except Exception as error:  # noqa: BLE001 - raised below
             failure = failure or error
     if failure:
@@ -140,7 +147,9 @@ def _wait(process: subprocess.Popen[str], readers: Sequence[threading.Thread]) -
             for reader in readers:
                 reader.join()
         except KeyboardInterrupt:
-            pass  # The terminal sends Ctrl-C to Pulumi, too, which then ends its steps in order.
+            # The terminal sends Ctrl-C to Pulumi too, so keep waiting while Pulumi ends its running
+            # steps.
+            pass
         except SystemExit:
             process.send_signal(signal.SIGINT)
         else:

@@ -1,6 +1,7 @@
-"""The display of one run of Pulumi. A message of an unknown kind is always shown.
+"""The display of one run of Pulumi, built from its JSON events.
 
-The events are defined in `sdk/go/common/apitype/events.go` in Pulumi's source.
+An event of an unknown type is ignored, but a line that is no JSON object is printed as it is. The
+events are defined in `sdk/go/common/apitype/events.go` in Pulumi's source.
 """
 
 import json
@@ -141,7 +142,8 @@ class ProgressReport:
         if is_our_step(urn) and (event.get("ephemeral") or severity == "info"):
             self._warn(self._steps.read(urn, text))
             return
-        # A destroy explains lost connections itself.
+        # Record the error, so that a lost connection is explained at the end. Skip that during a
+        # destroy, because the command `destroy` prints its own explanation.
         if severity == "error" and is_our_step(urn) and not self._is_destroy:
             self._errors.add_step_error(urn, text)
         if is_our_step(urn) and (failure := _FAILED_COMMAND.fullmatch(text)):

@@ -41,7 +41,8 @@ _AS_VARIABLES: Final = frozenset(
 )
 """The options that need Pulumi's display if they are set as `PULUMI_OPTION_*` variables.
 
-Other such variables are ignored here, because a shell may have them for any command of Pulumi.
+Any other `PULUMI_OPTION_*` variable does not affect the choice of the display, because the user may
+have set it for a different command of Pulumi.
 """
 _PREVIEWS: Final = {"up": ["preview"], "destroy": ["destroy", "--preview-only"]}
 _ACTIVITIES: Final = {"up": "Updating", "destroy": "Destroying"}
@@ -65,7 +66,8 @@ def pulumi(
     just read it; that saves an export. Raises ReportedError.
     """
     given = PulumiCommandLine.parse(["pulumi", *options], {}).flags
-    # We append our own options, and Pulumi must not take one of them for a missing value.
+    # We append our own options to the user's. After `--`, or after an option that lacks its value,
+    # Pulumi would misread ours. So leave such a command line to Pulumi's own display.
     is_complete = "--" not in options and all(value for _, value in given)
     names = {name for name, _ in given}
     names |= {name for name, _ in PulumiCommandLine.parse([], os.environ).flags} & _AS_VARIABLES

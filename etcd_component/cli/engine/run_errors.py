@@ -65,7 +65,8 @@ class RunErrors:
 
     def add_failed_command(self, urn: str, cause: str, output: str) -> None:
         """Record the failure of a step's command, which is shown with all of its lines."""
-        if error := launcher_log.password_error(output):  # All steps fail alike, so name none.
+        # A wrong sudo password makes all steps fail alike, so report it without naming a step.
+        if error := launcher_log.password_error(output):
             self.add(advised_commands.render_node_output(f"{error[0]}. Fix: {error[1]}"))
             return
         lines = RunningStep(urn, output=output.split("\n")).sentences

@@ -90,7 +90,7 @@ class RunningStep:
     def sentences(self) -> list[str]:
         """The output for people, without warnings and failed connection attempts.
 
-        Both were already shown when they occurred.
+        The caller handles warnings separately, and connection attempts appear in the progress line.
         """
         said = transcript.sentences(line for line in self.output if not _DIAL.fullmatch(line))
         return [*map(advised_commands.render_node_output, said)]

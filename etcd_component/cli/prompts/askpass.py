@@ -39,7 +39,8 @@ def provide(*, ask: bool) -> Iterator[None]:
             variables["ETCD_SUDO_PYTHON"] = sys.executable
             variables["ETCD_SUDO_SOCKET"] = held.enter_context(_serve_on_socket(_ask_password()))
         elif "/" in (program := os.environ.get(ASKPASS, "")):
-            variables[ASKPASS] = str(Path(program).absolute())  # Launchers run in the project.
+            # Make the path absolute, because the launchers run in the project's directory.
+            variables[ASKPASS] = str(Path(program).absolute())
         held.enter_context(set_temporarily(variables))
         yield
 
@@ -76,7 +77,9 @@ def _serve_on_socket(line: bytes) -> Iterator[str]:
     ):
         server.bind(path := f"{directory}/socket")
         server.listen()
-        server.settimeout(1)  # Closing a socket does not wake the thread that waits on it.
+        # Closing a socket does not wake the thread that waits in `accept`, so use a timeout to let
+        # the thread see `has_ended`.
+        server.settimeout(1)
         threading.Thread(target=serve, daemon=True).start()
         try:
             yield path

@@ -51,7 +51,8 @@ def _is_in_script() -> bool:
 def _shares_input(process: int) -> bool:
     """Return whether a process has the same standard input as this one; True if unknown.
 
-    A process with another input has created a terminal for this command, and so expects questions.
+    A parent with a different input has created a terminal just for this command. Such a parent
+    expects questions, so it does not count as a script.
     """
     try:
         return os.path.samestat(Path(f"/proc/{process}/fd/0").stat(), os.fstat(0))

@@ -60,7 +60,8 @@ def _ask_new_passphrase() -> str:
     dialog.explain("A passphrase encrypts the secrets in the state. Keep it, or the state is lost.")
     while True:
         text = dialog.ask("New passphrase:", _FLAG, secret=True)
-        # Pulumi strips a passphrase that it reads from a file, but not one that is typed.
+        # Refuse surrounding spaces. Pulumi strips them from a passphrase in a file, but not from a
+        # typed one, so the passphrase would work in only one of the two ways.
         if not text or text != text.strip():
             terminal.show("It must not be empty, nor begin or end with a space.")
         elif text == dialog.ask("The same again:", _FLAG, secret=True):

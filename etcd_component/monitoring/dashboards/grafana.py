@@ -60,7 +60,8 @@ _STYLES = {
             "showPoints": "never",
             "spanNulls": False,
         },
-        # The classic palette would give members green and red, which stand for a state here.
+        # Use shades of blue. Grafana's classic palette would draw members in green and red, which
+        # mean healthy and critical on these dashboards.
         colour={"mode": "shades", "fixedColor": "blue"},
     ),
     PanelKind.STAT: _Style(
@@ -88,7 +89,8 @@ _STYLES = {
             "tooltip": _TOOLTIP | {"mode": "single"},
         },
         custom={"fillOpacity": 75, "lineWidth": 0},
-        # With thresholds, a timeline shows their ranges ("1+") and ignores the mappings.
+        # Use a fixed colour. If coloured by thresholds, a timeline would show their ranges ("1+")
+        # instead of the texts of the value mappings.
         colour={"mode": "fixed", "fixedColor": Colour.NEUTRAL},
     ),
     PanelKind.TABLE: _Style(

@@ -51,7 +51,8 @@ def _while_up(rule: str) -> str:
 
 def _or_zero(rule: str) -> str:
     """Return an expression for a latency, which is 0 while there are no requests."""
-    # Neither side may have a metric name, or VictoriaMetrics would show two series for one member.
+    # Both sides of the `or` are aggregated, which drops the metric's name. With a name on either
+    # side, VictoriaMetrics would show two series for one member.
     return f"({_while_up(rule)}) or {_ZERO}"
 
 
@@ -88,7 +89,7 @@ HAS_LEADER = _panel(
     ),
 )._replace(kind=PanelKind.STAT, colours=_ONE_IS_GOOD)
 
-# INFO alerts, such as a restart, do not endanger a cluster.
+# Leave out INFO alerts, such as that of a restart, because they do not endanger a cluster.
 _FIRING = 'ALERTS{alertstate="firing",severity=~"CRIT|WARN",$selector}'
 
 ALERTS_OF_CLUSTERS = _panel(

@@ -82,7 +82,10 @@ class PanelQuery(NamedTuple):
     value_names: tuple[str, ...] = ()
     """Texts for the values 0, 1 and so on."""
     range_names: tuple[str, ...] = ()
-    """Texts for the ranges of colours, lowest first. vmui draws a line for each range."""
+    """The text for each coloured range of the panel's values, lowest first.
+
+    vmui draws a separate line for each range, and shows this text in its legend.
+    """
 
     def select(self, matchers: str) -> str:
         """Return the expression with these label matchers in place of `SELECTOR`."""

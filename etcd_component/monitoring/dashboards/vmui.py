@@ -116,8 +116,8 @@ def _split_by_state(panel: Panel, query: PanelQuery) -> PanelQuery:
         series = "shown" + "".join(tests)
         shows_health = panel.kind is PanelKind.TIMELINE and panel.colours.base is Colour.CRITICAL
         if shows_health and colour is Colour.OK:
-            # Draw one healthy line for all members. Otherwise the legend would also list a dead
-            # member as healthy.
+            # Merge the healthy members into one line. With a line for each, the legend would list a
+            # dead member as healthy too, because it was healthy earlier in the time range.
             series = f"max({series})"
         labels = f'"{COLOUR_LABEL}", "{COLOURS[colour]}"'
         if names:

@@ -19,12 +19,13 @@ from etcd_component.ssh.diagnosis import failures
 from etcd_component.ssh.errors import NoLoginError, WorkstationError
 
 SECONDS: Final = 5
-"""How long sshd counts one refusal by default."""
+"""How long a refusal stays cached: sshd's default penalty for one refused login."""
 
 
 def remember(login: Login, log: str) -> None:
     """Cache the log of a failed login, if the login was refused."""
-    # A first use must connect in any case, to learn the host key.
+    # Do not cache a login that has yet to learn its host key, because it must connect again to
+    # learn that key.
     if failures.is_denial(log) and not login.lacks_host_key:
         with ignoring(OSError, WorkstationError):
             _file(login).write_text(json.dumps([_attempt_id(login), time.monotonic(), log]))

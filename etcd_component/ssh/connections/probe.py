@@ -42,7 +42,10 @@ class Answer:
     remedy: Remedy = NO_REMEDY
     """The fix for the problem, if it is known."""
     answered_by: str = ""
-    """After a mismatch, the name of the machine whose host key was offered, if that is known."""
+    """After a host key mismatch, the name of the stack's other machine that owns the offered key.
+
+    Empty if no such machine is known.
+    """
     is_of_sudo: bool = False
     """Whether the login has worked, but sudo has failed."""
 
@@ -122,7 +125,8 @@ def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
         )
     if (ended := launcher_log.read(log)) and ended.words:
         return Answer(login, problem=quoted(ended.words, login.host))
-    # Behind a bastion, the cause comes before the lines about the closed tunnel.
+    # Behind a bastion, the log ends with lines about the closed tunnel ("UNKNOWN port"). Drop them,
+    # so that the last lines name the cause.
     lines = [line.strip() for line in (log or output).splitlines() if "UNKNOWN port" not in line]
     said = quoted("; ".join([*filter(None, lines)][-2:])[:300].rstrip("."), login.host)
     return Answer(login, problem=said or f"the login ended with status {status}")

@@ -36,16 +36,16 @@ LOGIN_SECONDS: Final = 9
 _PROXY_SECONDS: Final = 15
 """The time that the launcher adds to its login timeout for a proxy."""
 _GRACE_SECONDS: Final = 3
-"""Extra time for a direct login.
+"""The extra seconds for a login without a proxy.
 
-A cloud image's forced command names the right user and then sleeps for 10 s, which is longer than
-`LOGIN_SECONDS`.
+A cloud image that refuses root names the right user and then sleeps for 10 s. `LOGIN_SECONDS` alone
+would end that login with a timeout.
 """
 _BASTION_SECONDS: Final = 5
 """How long a login waits for the first login through the same bastion or proxy."""
 _POLL_SECONDS: Final = 0.01
 _LEFTOVER_SECONDS: Final = 3600
-"""The age after which no run needs its lock or its working directory any more."""
+"""The age in seconds after which an unused lock file or working directory is deleted."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +55,9 @@ class _Result:
     socket: str = ""
     log: str = ""
     ended: float = 0
+    """The time at which the login ended, as `time.time()`."""
     dial_seconds: int = 0
+    """The connection timeout that the login used."""
     hops: str = ""
     """The `ControlPath` pattern for the sockets of the connections to bastions and jump hosts."""
 
@@ -190,7 +192,8 @@ def _run(login: Login, argv: Sequence[str], seconds: float) -> tuple[int, str, s
         stderr=subprocess.PIPE,
         text=True,
         errors="replace",
-        cwd=paths.program_directory(),  # The stack's key file may be relative.
+        # Run in the Pulumi program's directory, because the stack's key file may be relative to it.
+        cwd=paths.program_directory(),
         start_new_session=True,
     ) as process:
         try:
@@ -233,7 +236,8 @@ def _read(file: TextIO) -> _Result:
     file.seek(0)
     try:
         return _Result(**json.loads(text)) if (text := file.read()) else _Result()
-    except (ValueError, TypeError):  # It is half written, or from another release.
+    # The file is half written, or from another release, so treat it as empty.
+    except (ValueError, TypeError):
         log_ignored()
         return _Result()
 
@@ -258,7 +262,7 @@ def _remove_leftovers() -> None:
     own = launcher.own_directory()
     patterns = "*.lock", "*.denied", "run-*", "sudo-*", "[0-9a-f]" * 64 + "*"
     for path in (path for pattern in patterns for path in own.glob(pattern)):
-        with ignoring(OSError):  # Another run may have been quicker.
+        with ignoring(OSError):  # Another run may have removed the file already, so ignore errors.
             if path.lstat().st_mtime < time.time() - _LEFTOVER_SECONDS and not _is_in_use(path):
                 if path.is_dir():
                     shutil.rmtree(path)

@@ -16,10 +16,13 @@ class Candidates:
     account: Login
     """The login with the preferred host key, and without a private key."""
     keys: Sequence[Key]
+    """The private keys to try, in order."""
     known: Sequence[host_keys.KnownKey]
-    """The lines of known_hosts from which that host key was chosen, if it was looked up."""
+    """The machine's lines in known_hosts; empty if its host key did not come from there."""
     known_as: str
+    """The machine's name in known_hosts."""
     may_boot: bool
+    """Whether the machine may still be booting, so that no trial login is made."""
 
     def with_all_keys(self) -> Login:
         """Return the login with all candidate private keys and host keys, without connecting."""

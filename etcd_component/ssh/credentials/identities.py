@@ -45,8 +45,8 @@ def find_locked_key(login: Login, host_config: HostConfig) -> Path | None:
     """
     candidates = stack_key_file(login), *files(host_config, Path.home())
     texts = {file: _read(file) for file in filter(paths.is_file, candidates)}
-    # The SSH client built into Pulumi gets one of these files only if the stack gives it no other
-    # key. Otherwise a locked file is not why the login failed.
+    # Pulumi's built-in SSH client uses only the key that the login holds. So blame an encrypted
+    # file only if the login holds one of these files' keys, and has no passphrase for it.
     if not login.uses_openssh and (
         login.private_key_passphrase or login.private_key not in texts.values()
     ):

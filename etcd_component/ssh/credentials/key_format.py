@@ -60,7 +60,7 @@ def _header(text: str) -> tuple[bytes, bytes] | None:
     cipher, rest = _field(raw.removeprefix(_MAGIC))
     _kdf, rest = _field(rest)
     _kdf_options, rest = _field(rest)
-    return cipher, _field(rest[4:])[0]  # The number of keys comes first.
+    return cipher, _field(rest[4:])[0]  # Skip the 4 bytes that hold the number of keys.
 
 
 def _field(data: bytes) -> tuple[bytes, bytes]:

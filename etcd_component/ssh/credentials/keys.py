@@ -19,7 +19,8 @@ _HARDWARE_IDENTITIES = ("id_ed25519_sk", "id_ecdsa_sk")
 _MAX_AUTH_TRIES = 6
 """The number of keys that sshd lets a client try, by default.
 
-The command provider offers an agent's keys in the agent's order, so it never reaches a later key.
+The command provider offers an SSH agent's keys in the agent's order, so a key beyond this position
+in the agent is never tried.
 """
 
 SET_KEY_FROM_FILE = either(
@@ -38,7 +39,10 @@ class Key:
     certificate: Path | None = None
     """The key's certificate file. The command provider can use a certificate only from an agent."""
     if_refused: str = ""
-    """The fix if a machine refuses the key. Set if only a login can show whether the key works."""
+    """The fix to advise if a machine refuses the key.
+
+    It is set only if the key may not work for a known reason, which a trial login then checks.
+    """
 
 
 def named_keys(
@@ -61,8 +65,8 @@ def named_keys(
             raise _hardware_error(key.name)
         return [key]
     in_agent = _find_in_agent(text, file, agent_socket)
-    # The stack has only one passphrase, which may belong to another key. So if the agent could
-    # stand in, use the passphrase only if it unlocks this key.
+    # The stack has only one passphrase, which may belong to another key. So if the SSH agent may
+    # hold this key, test the passphrase, and use the agent if the passphrase is wrong.
     if not is_encrypted or (passphrase and (not in_agent or client.unlocks(passphrase, text))):
         return [key, in_agent] if key.certificate and in_agent else [key]
     if in_agent:
@@ -85,7 +89,9 @@ def _find_in_agent(text: str, file: Path | None, agent_socket: str | None) -> Ke
         return None
     if wanted in held[:_MAX_AUTH_TRIES]:
         return Key()
-    if wanted:  # The agent lists the key too late for sshd.
+    # The agent holds the key, but sshd's limit of tries ends before its position. Advise OpenSSH,
+    # which can offer that key first.
+    if wanted:
         return Key(if_refused=USE_OPENSSH)
     fix = _unlock_advice(file, agent_socket)
     if len(held) >= _MAX_AUTH_TRIES:
@@ -199,7 +205,7 @@ def parse_key(text: str, passphrase: str | None, name: str) -> Key:
 
     Raises LoginError for what the command provider does not support.
     """
-    # An editor or a YAML block may have indented the lines.
+    # An editor or a YAML block may have indented the lines, so trim each line.
     text = "\n".join(map(trim, repair_pasted_file(text).split("\n")))
     if re.match(r"(ssh|ecdsa|sk)-\S+ |-+ ?BEGIN (SSH2 )?PUBLIC KEY", text):
         raise LoginError(f"{name} is a public key", "use the private one, without `.pub`")
@@ -211,6 +217,7 @@ def parse_key(text: str, passphrase: str | None, name: str) -> Key:
     if len(text.strip().splitlines()) < 3:  # noqa: PLR2004 - heading, one line at least, end
         raise LoginError(f"{name} has lost its line breaks", SET_KEY_FROM_FILE)
     if not key_format.is_encrypted(text):
-        # The provider refuses an unencrypted key with a passphrase.
+        # Drop the passphrase, because the command provider refuses an unencrypted key that comes
+        # with one.
         passphrase = None
     return Key(text.strip() + "\n", passphrase, name)

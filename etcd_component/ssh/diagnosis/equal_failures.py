@@ -21,6 +21,7 @@ class MachineFailure(NamedTuple):
     host: str
     """The machine's address. It is ignored when the messages in `words` are compared."""
     words: str
+    """The message that describes the failure."""
 
 
 class SharedFailure(NamedTuple):
@@ -29,7 +30,7 @@ class SharedFailure(NamedTuple):
     names: list[str]
     words: str
     likewise: str
-    """A suffix that lists the other machines, if the message names only the first."""
+    """A suffix such as " (likewise on HOST)", if `words` names only the first machine."""
 
     @property
     def place(self) -> str:

@@ -33,7 +33,10 @@ _NO_CONNECTION = re.compile(r"^ssh: (connect to host|Could not resolve).*", re.M
 _REJECTED = re.compile(r"port \d+: Connection refused|^Connection (closed|reset) by ")
 _CLOSED = re.compile(r"^Connection (closed|reset) by (?P<peer>\S+)", re.MULTILINE)
 _BROKEN = re.compile(r"Connection to \S+ port \d+: Broken pipe")
-"""What `ssh` logs instead of `_CLOSED` if it writes before it has seen the close."""
+"""Matches a connection that the peer has closed, if `ssh` noticed that while writing.
+
+`ssh` then logs this line instead of the one that `_CLOSED` matches.
+"""
 _THROTTLED = re.compile(r"banner line 0: (Not allowed at this time|Exceeded MaxStartups)")
 _NO_ALGORITHM = re.compile(r"no matching (.+?) found\. Their offer: \S*")
 _ALGORITHM_KEYWORDS = {
@@ -163,7 +166,8 @@ def _diagnose_builtin(login: Login, log: str) -> Failure | None:
             bastion or login
         )
         failed = failure(problem, remedy, Kind.DENIED, at_bastion=bool(bastion))
-        # Pass no log, because it names only our temporary copies of the keys.
+        # Pass an empty log. The real log names only our temporary copies of the keys, and advice
+        # about those files would not help the user.
         return _with_unusable_key(failed, [bastion or login], "")
     if offer := _ONLY_RSA.search(log):
         problem = f"the built-in SSH client supports none of its host keys ({offer[1]})"
@@ -304,7 +308,8 @@ def _unusable_keys(hops: Sequence[Login], log: str) -> Iterator[tuple[str, str]]
     for name, reason in _UNREADABLE_KEY.findall(log):
         path = shlex.quote(name)
         fix = f"correct that file until `ssh-keygen -yf {path}` prints its public key"
-        if name.endswith(".pub"):  # It selects a key of the agent.
+        # A public key as IdentityFile selects a key of the SSH agent, so advise adding that key.
+        if name.endswith(".pub"):
             fix = "`ssh-add` its private key"
         elif reason == "bad permissions":
             fix = f"run `chmod 600 {path}`"

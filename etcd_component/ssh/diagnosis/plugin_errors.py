@@ -30,7 +30,10 @@ _REFUSED: Final = re.compile(
     r"handshake failed: ssh: host key mismatch|sudo: (sorry|(command )?not found)"
 )
 _NO_LOGIN: Final = re.compile(r"failed attempts: ")
-"""This and the patterns above match errors of Go's SSH, SFTP and TCP libraries in the plugin."""
+"""Matches the plugin's error after all its attempts to log in have failed.
+
+Like the patterns above, it matches text from Go's SSH, SFTP and TCP libraries.
+"""
 _NO_DESCRIPTOR: Final = "too many open files"
 _CLOSED: Final = "does not answer over SSH"
 _DIALLED: Final = re.compile(r"dial tcp \[?(\S+?)\]?:(\d+): ")
@@ -87,7 +90,8 @@ def _find_cause(
         return ""
     if dialled := _DIALLED.search(own):
         address, port = address or dialled[1], int(dialled[2])
-    # A bastion that rejects the forwarding has answered.
+    # "ssh: rejected" comes from a bastion that runs but cannot reach the machine. So blame the
+    # bastion only without that text.
     if _BASTION.search(own) and "ssh: rejected: " not in own:
         mend = f"{closed_port_advice(port)}. " + _AGAIN
         return f"the bastion {_CLOSED}. Fix: start it if it is off; otherwise " + mend
@@ -109,7 +113,7 @@ def _explain_login(error: str) -> str:
     if _REFUSED.search(error):
         return _PREVIEW
     # If sudo's noexec keeps `etcd-node` from starting Python, `etcd-node` reports Python as
-    # missing. So that report points to noexec too.
+    # missing. So under sudo, treat that report as a sign of noexec too.
     is_stopped = sudoers.NO_EXEC.search(error) or launcher_log.starts_no_python(error)
     return _NO_EXEC if is_stopped and 'running "sudo ' in error else ""
 
@@ -122,7 +126,7 @@ def _explain_forwarding(error: str, address: str, port: int) -> str:
 
 def _explain_launcher(address: str, log: str, sign_of_life: Callable[[str], str]) -> str:
     if not (ended := launcher_log.read(log)):
-        return ""  # The launcher's other errors explain themselves.
+        return ""  # The launcher's other errors explain themselves, so add nothing.
     # Check for a full local disk here, because the launchers of earlier releases do not report it.
     launcher.require_own_directory()
     address = address or ended.host

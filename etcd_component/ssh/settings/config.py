@@ -55,7 +55,7 @@ _RELEVANT = frozenset(
         "verifyhostkeydns",
     }
 )
-"""Keywords that affect the values used here."""
+"""The keywords of ssh_config(5) that can affect a `HostConfig`."""
 
 _MAX_INCLUDE_DEPTH = 16
 """The deepest nesting of `Include` that `ssh` accepts."""
@@ -64,9 +64,9 @@ _OTHER_TRUST = ("KnownHostsCommand", "VerifyHostKeyDNS")
 _NO_FILE = (_UNSET, "none")
 _DEFAULTS = f"  User {_UNSET}\n  IdentityFile {_UNSET}\n  UserKnownHostsFile {_UNSET}\n"
 _IF_READ_AGAIN = "Match canonical all\n"
-"""A block that applies only in a second pass over the configuration.
+"""The start of a block that applies only if `ssh` reads its configuration a second time.
 
-Unlike `Match final`, it does not cause that pass.
+`Match final` would do that too, but would itself make `ssh` read the configuration again.
 """
 _MARK = "ETCD_READ_AGAIN"
 _JUMP_TOKENS = "%hnpr"
@@ -108,7 +108,7 @@ class HostConfig:
     global_known_hosts: tuple[Path, ...] = GLOBAL_KNOWN_HOSTS
     host_key_alias: str | None = None
     jumps: tuple[Bastion, ...] = ()
-    """Bastions, beginning with the first connection."""
+    """The hosts of the `ProxyJump`, in the order in which `ssh` connects to them."""
     proxy_command: str | None = None
     other_trust: str = ""
     """The keyword by which `ssh` finds host keys outside known_hosts, if one is set."""
@@ -253,7 +253,8 @@ def _ssh_g(files: tuple[Path, ...], *arguments: str) -> subprocess.CompletedProc
         files, f"Host *\n{_DEFAULTS}{_IF_READ_AGAIN}  SendEnv {_MARK}\n", arguments
     )
     if result.returncode and SYSTEM_FILE in files:
-        # An `ssh` with its own prefix, as Homebrew's, may not know a keyword of that file.
+        # An `ssh` that is installed elsewhere, such as Homebrew's, may reject a keyword in the
+        # system's file. So try again without that file.
         return _ssh_g(tuple(file for file in files if file != SYSTEM_FILE), *arguments)
     if _MARK in result.stdout:
         return _ssh_g_with(files, _IF_READ_AGAIN + _DEFAULTS, arguments)
@@ -264,7 +265,8 @@ def _ssh_g_with(
     files: tuple[Path, ...], end: str, arguments: tuple[str, ...]
 ) -> subprocess.CompletedProcess[str]:
     with tempfile.NamedTemporaryFile("w", prefix="etcd-ssh-config-") as config:
-        # By itself, `ssh` ignores HOME and reads the configuration of the user in /etc/passwd.
+        # By itself, `ssh` ignores HOME and reads the configuration in the home directory from
+        # /etc/passwd. So include our files explicitly.
         config.write("".join(f'Include "{file}"\n' for file in files) + end)
         config.flush()
         purpose = f"configuration of {arguments[-1]}"

@@ -40,7 +40,7 @@ class Hop:
     login: Login
     """The login that reaches this hop, including any bastion before it."""
     trust: PersonalTrust | None = None
-    """The sources that may vouch for the host key. Only for OpenSSH's transport."""
+    """The local user's sources of trusted host keys. None with the built-in transport."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +69,9 @@ class LoginSettings:
     """The stack's bastion. None means the ProxyJump in `~/.ssh/config`, if there is one."""
     trust_on_first_use: bool = False
     boot_seconds: int = 0
+    """How long an update waits for a new machine to accept a login."""
     is_personal: bool = True
+    """Whether the private key and the bastion may differ between the people who run updates."""
     _shared: dict[Hashable, Future[Any]] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
@@ -77,7 +79,7 @@ class LoginSettings:
     """The bastion's host key. None means the key in known_hosts."""
     bastion_private_key: str | None = field(default=None, repr=False)
     init_command: str = ""
-    """The command that asks for unknown host keys, if the project has one."""
+    """The `init` command line that errors advise for trusting an unknown host key; may be empty."""
     transport: Transport = Transport.BUILTIN
     """The SSH client. With OPENSSH, keys are only named by their paths, and never given as text."""
 
@@ -239,7 +241,8 @@ class LoginSettings:
         """Return an OpenSSH login with the pinned host keys of the machine and its bastion."""
         login = replace(login, first_use=self.trust_on_first_use, boot_seconds=self.boot_seconds)
         if bastion := login.bastion:
-            # Also look for the bastion under its HostName, which the built-in transport records.
+            # Also look for the bastion in the state under its HostName, because the built-in
+            # transport records that name instead of the alias.
             own = self._personal_trust(bastion).config
             of_bastion = history.for_bastion((bastion.host, bastion.port), (own.host, own.port))
             pinned = self._look_up_once(
@@ -302,7 +305,8 @@ class LoginSettings:
         look_up = partial(
             keys.default_keys, host_config, self.agent_socket, self.home, self.passphrase
         )
-        # With an agent the lookup runs several programs, so share its result among hosts.
+        # With an SSH agent the lookup runs several programs, so do it once for all hosts that have
+        # the same configuration.
         if self.agent_socket and not host_config.identity_agent:
             return self._look_up_once(replace(host_config, name="", host=""), look_up)
         return look_up()

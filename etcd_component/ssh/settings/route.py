@@ -49,6 +49,7 @@ def host_config(login: Login) -> HostConfig:
     """Return the local SSH configuration for a login; its declared values if that is invalid."""
     try:
         return config.own_config(login)
-    except LoginError:  # `ssh` reports it when a command connects.
+    # Do not report the invalid configuration here: `ssh` does when a command connects.
+    except LoginError:
         log_ignored()
         return HostConfig(login.host, login.host, login.port or DEFAULT_PORT, login.user)

@@ -10,9 +10,15 @@ from etcd_component.model.login import Login
 from etcd_component.ssh.sudo import sudoers
 
 SCRIPT: Final = b"LC_ALL=C sudo -n -l </dev/null | cat\n"
-"""The script for the login's own shell. sudo wraps its lines unless it writes to a pipe."""
+"""The script that lists the login's sudo rules, run without sudo.
+
+It pipes through `cat`, because sudo wraps long lines unless it writes to a pipe.
+"""
 SCRIPT_AS_ROOT: Final = "LC_ALL=C sudo -n -l -U {user} </dev/null | cat\n"
-"""The script to run as root, for a login whose `sudo -l` would ask for its password."""
+"""The script that lists a user's sudo rules as root.
+
+It is for a login whose own `sudo -l` would ask for a password.
+"""
 
 _SHELL: Final = ("/bin/sh", "/usr/bin/sh")
 _AGENT: Final = ("/usr/local/sbin/etcd-node", "/usr/local/sbin/etcd-monitor")
@@ -81,14 +87,16 @@ def _find_logging_override(listing: str, paths: tuple[str, ...], stream: str) ->
     by_default = by_tag = None
     for kind, names, settings in _BOUND.findall(listing):
         is_on, items = _is_on(_SETTINGS[stream], settings), names.split(", ")
-        # For `Defaults>root`, count only a setting that turns logging on. A later line may undo one
-        # that turns it off, and the listing does not show their order.
+        # For `Defaults>root`, count only a setting that turns logging on. A setting that turns
+        # logging off may be overridden by a later line of sudoers, and the listing does not show
+        # the order of the lines.
         if kind == ">" and is_on and _ROOT.intersection(items):
             by_default = True
         elif kind == "!" and is_on is not None and any(_matches(each, paths) for each in items):
             by_default = is_on
     for users, commands in _RULE.findall(listing):
-        tag = None  # A tag also applies to the following commands of its rule.
+        # A tag such as LOG_INPUT also applies to the later commands of its rule, so carry it along.
+        tag = None
         for command in (
             commands.split(", ") if _ROOT.intersection(users.strip().split(", ")) else ()
         ):

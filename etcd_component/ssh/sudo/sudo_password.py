@@ -15,12 +15,15 @@ from etcd_component.ssh.workstation import processes
 ASKPASS: Final = "ETCD_SUDO_ASKPASS"
 """The variable that names the program which prints the password."""
 RUN: Final = "ETCD_SUDO_RUN"
-"""The variable with the process ID that identifies a run.
+"""The environment variable with the process ID that identifies one run, such as an update.
 
 The launcher remembers a refused password as long as that process lives.
 """
 SECONDS: Final = 60
-"""Extra time for a command: 30 s for the askpass program, and the rest for sudo."""
+"""The extra seconds for a command whose sudo may ask for a password.
+
+Of those, 30 are for the askpass program, and the rest for sudo.
+"""
 
 
 def is_given() -> bool:

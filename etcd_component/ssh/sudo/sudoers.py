@@ -41,15 +41,19 @@ _FROM_SUDO = re.compile(
 _OUT_OF_ORDER = re.compile(
     r"setuid|nosuid|new privileges|container|PAM|plugin|unable to change|command not found"
 )
-"""sudo's errors that no rule fixes, as from an unusable runcwd, runchroot or secure_path."""
+"""The errors of a broken sudo, which no additional rule in sudoers can fix.
+
+Examples are errors from an unusable runcwd, runchroot or secure_path.
+"""
 BAD_ACCOUNT = re.compile(
     r"^(sudo(-rs)?: .*(expired|account (is )?locked|account management"
     r"|incorrect (password|authentication) attempt)|Password change required but no TTY).*",
     re.MULTILINE | re.IGNORECASE,
 )
-"""The errors of sudo and sshd for a locked or expired account. `ASKS` may follow them.
+"""The errors of sudo and sshd for a locked or expired account.
 
-With a locked account, PAM may fail all attempts without a prompt.
+Check for them before `ASKS`, which may match a later line of the same log. "Incorrect password
+attempt" is included, because with a locked account PAM may fail all attempts without a prompt.
 """
 _FROM_A_COMMAND = re.compile(r"^(etcd-node|Traceback|sh: )", re.MULTILINE)
 NO_EXEC = re.compile(
@@ -57,7 +61,10 @@ NO_EXEC = re.compile(
     r"(sh|id|python3[.\d]*|etcd-node|etcd-monitor): Permission denied",
     re.MULTILINE,
 )
-"""The error of root's shell under noexec, on its first program. sudo itself reports nothing."""
+"""The error of root's shell when sudo's noexec keeps it from starting a program.
+
+It is the only sign of noexec, because sudo itself reports nothing.
+"""
 _OTHER_USER = re.compile(r"^sh: .*\bcd: .*/root\b", re.MULTILINE)
 """The error that shows that sudo has run a command as another user than root.
 

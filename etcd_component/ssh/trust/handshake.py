@@ -63,8 +63,8 @@ def fetch_trusted_key(login: Login) -> Verified | None:
 def fetch_host_key(login: Login, key_type: str = "") -> tuple[str, str]:
     """Return the host key that the machine offers, and the log of `ssh`.
 
-    It is the key that a login with a pinned key of `key_type` would be shown, or empty after a
-    failure.
+    If the machine has several host keys, one of `key_type` is preferred, as in a real login that
+    expects such a key. The key is empty after a failure.
     """
     # Ask for the key types in the order that a real login would. With an Ed25519 key in
     # known_hosts, or with none, that is the default order of `ssh`. RSA with SHA-1 is added last; a

@@ -18,6 +18,7 @@ class History:
     is_new: bool = False
     """Whether the update installs the machine from scratch, so that it may still be booting."""
     host_key: str | None = None
+    """The machine's host key or host CA as recorded in the state; None if there is none."""
     bastions: tuple[Login, ...] = ()
     """All recorded bastions, beginning with this machine's."""
     has_moved: bool = False

@@ -149,7 +149,8 @@ def replace_keys(name: str, file: Path, key: str) -> None:
 
     `ssh-keygen` keeps the previous file with the suffix `.old`.
     """
-    file = file.resolve()  # `ssh-keygen` would replace a symbolic link.
+    # Resolve a symbolic link first, because `ssh-keygen` would replace the link by a file.
+    file = file.resolve()
     lines = _find(name, file).splitlines()
     if any(line.startswith("@revoked") and key in line for line in lines):
         raise LoginError(f"{file} has revoked the new host key of {name}", "give it another one")
@@ -192,7 +193,7 @@ def _init_fix(command: str) -> str:
 
 
 def _scan_fix(host_config: HostConfig, file: Path, bastion: HostConfig | None) -> str:
-    # A machine in FIPS mode has no Ed25519 key.
+    # Ask for ECDSA too, because a machine in FIPS mode has no Ed25519 key.
     command = f"ssh-keyscan -t ed25519,ecdsa -p {host_config.port} {host_config.host}"
     if host_config.host_key_alias:
         command += " | sed " + shlex.quote(f"s/^[^ ]*/{host_config.host_key_alias}/")

@@ -35,7 +35,10 @@ class PersonalTrust:
     files: Sequence[Path]
     """The known_hosts files. A new key is to be added to the first."""
     is_own: bool
-    """Whether the user's other sources of host keys count. False if the stack names the file."""
+    """Whether the user's SSH configuration may vouch for a host key that `files` lack.
+
+    An example is KnownHostsCommand. False if the stack names the only known_hosts file to use.
+    """
     init_command: str = ""
 
     def pin(self, login: Login, history: History) -> Login:
@@ -64,8 +67,9 @@ class PersonalTrust:
         if pin and key not in revoked and (pin in rivals or not rivals):
             return self._with_pin(login, pin, known, history)
         if pin and key not in revoked and pin.startswith(AUTHORITY):
-            # Another CA's pattern may cover the host by chance, so switch to that CA only if it has
-            # signed the host's certificate.
+            # The state has one CA, but known_hosts has only other CAs for this host. Their patterns
+            # may cover the host by chance, so switch to one of them only if it has signed the
+            # host's certificate.
             return self._with_pin(
                 login, self._find_verifying_pin(login, rivals) or pin, known, history
             )
@@ -126,8 +130,8 @@ class PersonalTrust:
         self, seen: handshake.Verified, login: Login, candidates: Sequence[str]
     ) -> str:
         """Return the pin for a key of which `ssh` has logged only the fingerprint."""
-        # Read the files again, because a proxy may have added keys by now. `ssh` also tries the
-        # name without its port.
+        # Read known_hosts again, because a proxy command may have added keys during the connection.
+        # Also look up the name without its port, as `ssh` does.
         configs = self.config, replace(self.config, port=DEFAULT_PORT)
         lines = candidates or _usable_pins([key for each in configs for key in self._lines(each)])
         wanted = bool(seen.authority), seen.authority or seen.fingerprint

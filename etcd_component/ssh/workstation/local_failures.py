@@ -22,9 +22,15 @@ _OF_OPEN_FILES: Final = frozenset({errno.EMFILE, errno.ENFILE})
 _FREE_SPACE: Final = "free space and inodes there (see `df -h` and `df -i`)"
 _PROBE_FILES: Final = 12
 _PROBE_BYTES: Final = 8192
-"""The size of each test file. Together they exceed what our wrapper script for `ssh` writes."""
+"""The size of each file with which `require_writable` tests a directory.
+
+Together the files are larger than what our wrapper script for `ssh` writes.
+"""
 _PROBING: Final = threading.Lock()
-"""Serialises probes, which in parallel could use up the space or the descriptors themselves."""
+"""A lock that lets only one `require_writable` run at a time.
+
+Parallel tests could themselves use up the disk space or the file descriptors.
+"""
 
 TOO_MANY_FILES: Final = (
     "this machine cannot open any more files. Fix: raise the limit, as with `ulimit -n 4096`, or"
@@ -90,7 +96,9 @@ def raise_if_local(error: OSError, directory: Path | None = None) -> None:
         if directory:
             require_writable(directory)
         elif error.errno == errno.ENOENT and not error.filename:
-            temporary_directory()  # This is how `tempfile` reports that it has no usable directory.
+            # `tempfile` raises ENOENT without a file name if it has no usable directory. This call
+            # then raises the WorkstationError for that.
+            temporary_directory()
         return
     if place := directory or _find_directory(error):
         raise unwritable_error(place, error) from None

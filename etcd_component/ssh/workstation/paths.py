@@ -33,7 +33,7 @@ def program_directory() -> Path:
     """
     if not (file := project_file()):
         return Path.cwd()
-    # Pulumi reports a project file that is not valid.
+    # Ignore an invalid project file, because Pulumi reports that itself.
     with ignoring(OSError, yaml.YAMLError, TypeError, KeyError):
         if re.search(rb'''(?m)^main\s*:|"main"''', content := file.read_bytes()):
             main = file.parent / yaml.safe_load(content)["main"]
@@ -44,7 +44,8 @@ def program_directory() -> Path:
 def make_portable(file: Path, project: Path, home: Path) -> Path:
     """Return an absolute path relative to the project, or with `~/`, or else unchanged."""
     if file.is_relative_to(project):
-        return file.relative_to(project)  # This keeps a `..`, which may follow a symbolic link.
+        # Do not normalise the path: a `..` after a symbolic link would change its meaning.
+        return file.relative_to(project)
     if file.is_relative_to(home):
         return "~" / file.relative_to(home)
     return file
@@ -54,5 +55,7 @@ def to_stack_setting(key: Path) -> str:
     """Convert the absolute path of `--ssh-key` to its form in an OpenSSH stack's settings."""
     project, home = program_directory(), Path.home()
     if project == home and key.is_relative_to(home):
-        return f"~/{key.relative_to(home)}"  # The command was typed at home, outside any project.
+        # The home directory only looks like the project, because the command was typed there. So
+        # write `~/` instead of a relative path.
+        return f"~/{key.relative_to(home)}"
     return str(make_portable(key, project, home))

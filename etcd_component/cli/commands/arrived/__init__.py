@@ -55,7 +55,8 @@ def run(  # noqa: PLR0913 - one for each flag
     question = Question(expected, tuple(map(_normalize_prefix, scopes or ())), new.access)
     deadline, shown = time.monotonic() + wait, ""
     while True:
-        # The old etcd comes last, so that a member which has returned to it is noticed.
+        # Read the old etcd last, so that a Patroni member which returns to the old etcd between the
+        # two reads is noticed.
         after = patroni_scopes.read(nodes, Query(new.root_passwords, new.name))
         before = patroni_scopes.read(old_nodes, Query((password,) if password else ()))
         lines, has_arrived = report(before, after, question)

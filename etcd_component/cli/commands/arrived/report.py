@@ -30,6 +30,7 @@ class Question:
     only: tuple[str, ...] = ()
     """The prefixes to check; empty for all."""
     access: UsersAndRoles | None = None
+    """The etcd users and roles that the stack declares for the new cluster."""
 
 
 def report(

@@ -1,7 +1,9 @@
 """The commands `backups`, `backup`, `backup-verify` and `backup-key`.
 
-Targets and nodes come from the inventory, if there is one, so that backups are found without the
-cluster and its state. Each call runs this package's agent, whichever agent is installed.
+A target is a backup destination: a directory on the nodes, or off-site storage such as S3. Targets
+and nodes come from the inventory, if there is one, so that backups are found without the cluster
+and its state. Each call runs this package's version of the agent, `etcd-node`, even if another
+version is installed on the node.
 """
 
 import json
@@ -77,9 +79,9 @@ def take(stack: str, cluster: str | None, **flags: Any) -> None:
 def _take(cluster: Cluster) -> str:
     """Back up to all targets from the first reachable voter; return the error, if any.
 
-    A backup in a node's directory may be lost with its machine. If the cluster needs a second copy
-    for that reason, more voters are asked until two have a backup. Voters on a smaller side of a
-    split brain are skipped.
+    A backup in a node's directory is lost with its machine. So if a target is such a directory,
+    further voters take a local backup until two voters have one. A voter on the smaller side of a
+    split brain declines, and the next voter is asked.
     """
     wanted = 2 if backup_first.further_voters(cluster) else 1
     flags = ["--with-second"] if wanted > 1 else []
@@ -309,8 +311,8 @@ def _describe_unreachable(cluster: Cluster, errors: list[CallError]) -> str:
 def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
     """Restore the newest backup on a node, and record the verification. Raises ReportedError."""
     held = target.listing()
-    # This machine's clock may be behind. A backup dated in the future therefore counts, unless its
-    # revision is older than that of the newest other backup.
+    # `held.newest` ignores backups dated in the future, but this machine's clock may be behind. So
+    # consider those backups too, unless their revision is lower than that of `held.newest`.
     lowest = held.newest.name.revision if held.newest else 0
     newest = max((each for each in held.backups if each.name.revision >= lowest), default=None)
     if newest is None:

@@ -34,9 +34,9 @@ from etcd_component.state.clusters import DeployedMonitor as Monitor
 LOGIN_SECONDS = 20
 _DIAL_SECONDS = LOGIN_SECONDS // 2
 _PROXY_SECONDS = 15
-"""The extra time for a login with the transport openssh, which may use a proxy."""
+"""The extra seconds for a login if the stack connects with OpenSSH, which may use a proxy."""
 SERVICE_SECONDS = 5
-"""How long a monitor may refuse connections, as during a restart."""
+"""The seconds to wait for the monitor's answer after the SSH login, in case it is restarting."""
 
 
 def run(stack: str, port: int) -> None:
@@ -76,7 +76,7 @@ def serve(stack: str, port: int) -> Iterator[tuple[int, subprocess.Popen[bytes]]
 def _local_url(monitor: Monitor, port: int) -> str:
     """Return the monitor's URL at the local end of a port forwarding.
 
-    The monitor's certificate is valid for that address too.
+    HTTPS works at this URL, because the monitor's certificate is also valid for 127.0.0.1.
     """
     return f"{urlsplit(monitor.url).scheme}://127.0.0.1:{port}"
 
@@ -127,7 +127,8 @@ def _await_answer(
             return
         now = time.monotonic()
         if isinstance(reason, ConnectionRefusedError):
-            # `ssh` listens on the local port only after the login.
+            # `ssh` listens on the local port only after the login. A refused connection therefore
+            # means that the login is still in progress, so wait until its time limit.
             if now > login_limit:
                 raise ReportedError(
                     _describe_unreachable(monitor.login, "the login takes too long")
@@ -209,8 +210,8 @@ def instructions(monitor: Monitor, stack: str, port: int, proxies: Mapping[str, 
     """Return the dashboards' URL, with advice on the login and on a proxy."""
     lines = [f"Dashboards: http://127.0.0.1:{port}/ (Ctrl-C ends this)"]
     if monitor.ca:
-        # The local server does not add the password itself: that would open the monitor to every
-        # user of this machine.
+        # Tell the user where to find the password. If the local server added the password itself,
+        # every user of this machine could read the monitor through it.
         lines.append(
             "Log in as monitor. The password is monitor_password of:"
             f" etcd-cluster outputs {stack} --show-secrets"

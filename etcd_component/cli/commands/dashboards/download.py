@@ -48,7 +48,8 @@ def vmui_files() -> str:
             if hashlib.sha256(sums.encode()).digest() != base64.b64decode(_SUM):
                 raise ValueError("the download has another checksum")
             module.extractall(work, [name for name in names if name.startswith(_FOLDER)])
-            with ignoring(OSError):  # Another run was faster.
+            # The rename fails if a concurrent run has filled the cache. Use that copy then.
+            with ignoring(OSError):
                 Path(work, _FOLDER).rename(directory)
     except (OSError, ValueError, HTTPException, zipfile.BadZipFile) as error:
         fix = f"set GOPROXY to a mirror of Go modules, or copy {directory} from another machine"

@@ -22,19 +22,19 @@ REPLACEMENTS = {
         ),
     },
     "assets/index-DzehQsnZ.js": {
-        # A series may name its colour.
+        # Use the colour in a series' label if it has one, and otherwise a colour of `_PALETTE`.
         "stroke:dd({metricInfo:l,label:d,isAnomalyUI:r,colorState:o})": (
             f"stroke:s.metric.{COLOUR_LABEL}||(all=>all[c%all.length])({_PALETTE})"
         ),
-        # Lines are wide enough to show their colour.
+        # Draw thicker lines, so that their colours can be told apart.
         "r?1:o?0:1.4": "r?1:o?0:2",
-        # An axis includes 0, and reaches 1 if all values are 0.
+        # Make the y-axis include 0, and reach 1 if all values are 0.
         "o.limits.range[r]:Ar(n,a)": "o.limits.range[r]:Ar(Math.min(n,0),n||a?Math.max(a,0):1)",
-        # Whole numbers get whole steps.
+        # If all values are whole numbers, put the axis ticks on whole numbers only.
         "values:(s,c)=>qc(s,c,n)": (
             f"values:(s,c)=>qc(s,c,n),incrs:plot=>{_IS_WHOLE}?{_WHOLE_STEPS}:{_ALL_STEPS}"
         ),
-        # A row of panels fits on a screen.
+        # Reduce the height of the graphs, so that a row of panels fits on a screen.
         "innerHeight*.5:500,spanGaps:v": "innerHeight*.5:240,spanGaps:v",
     },
 }

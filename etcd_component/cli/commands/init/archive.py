@@ -17,7 +17,7 @@ from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.shared.io.parallel import for_each
 
 _ARGUMENTS = ("version", "install", "adopt", "archive_url", "proxy", "proxy_login", "no_proxy")
-"""The arguments that decide whether and where a node downloads etcd."""
+"""The arguments of `EtcdClusterArgs` that decide whether and from where nodes download etcd."""
 
 
 def with_program_settings(cluster: Cluster, program: Path) -> Cluster | None:
@@ -52,7 +52,8 @@ def require_reachable(clusters: Sequence[Cluster], file: str) -> None:
 
     `file` is the file with the settings, which the error message names.
     """
-    # Skip an adoption: it downloads nothing, but copies the programs that run on the nodes.
+    # Skip a cluster that is to be adopted. An adoption downloads nothing, because it copies the
+    # etcd binaries that already run on the nodes.
     checks = [
         (cluster, instance)
         for cluster in clusters

@@ -13,7 +13,7 @@ FOLDER = Path("venv")
 _PYTHON = "venv/bin/python"
 _REQUIREMENTS = Path("requirements.txt")
 _INSTALLED = Path("venv/installed-requirements.txt")
-"""A copy of the requirements.
+"""A copy of requirements.txt as of the last finished installation.
 
 It is written last, so that an interrupted installation is repeated.
 """

@@ -30,17 +30,28 @@ from etcd_component.ssh.workstation import paths
 from etcd_component.toolchain import tested_versions
 
 _EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
-"""Reserved for documentation (RFC 5737), so no real machine has these addresses."""
+"""The placeholder addresses that are written without `--node`.
+
+They are reserved for documentation (RFC 5737), so no real machine has them.
+"""
 
 _SETTINGS = {
     "--ssh-user": (("config", "etcd:sshUser"), ("SshArgs", "user")),
     "--ssh-key": (("config", "etcd:sshPrivateKeyFile"), ("SshArgs", "private_key_file")),
     "--mirror": (("vars", "etcd_archive_url"), ("EtcdClusterArgs", "archive_url")),
 }
-"""The place and the name of each flag's setting, in a stack file and in a typed program."""
+"""Where each flag's setting belongs, as two pairs.
+
+The first is the parent key and the key in a stack file. The second is the class and its argument in
+a typed program.
+"""
 
 _IGNORED = "venv/\n__pycache__/\n*-before-switch-*.json\n"
-"""The last pattern matches the state that `switch-transport` saves, which may hold a key."""
+"""The content of a new project's `.gitignore`.
+
+The last pattern matches the copy of the state that `switch-transport` saves, which may hold a
+private SSH key.
+"""
 _PROJECT = """\
 name: {name}
 description: etcd clusters on plain Linux machines
@@ -52,7 +63,10 @@ stackConfigDir: stacks
 requiredPulumiVersion: ">={engine}"
 """
 PROGRAM = Path(__file__).with_name("program.py.txt")
-"""The repository's `__main__.py`, which `make docs` copies into the package."""
+"""The `__main__.py` for a project with an inventory.
+
+It is a copy of the repository's `__main__.py`, which `make docs` refreshes.
+"""
 _TYPED = '''\
 """An etcd cluster. Addresses and keys may be outputs of other resources."""
 
@@ -181,8 +195,9 @@ class Blueprint:
         if self.ssh_key:
             forms = self.ssh_key, os.path.relpath(self.ssh_key, self.folder.resolve())
             key = next((each for each in forms if self._has(self.file_of_nodes, each)), key)
-        # Make the check of `--typed` below fail for a program that is not typed. Such a program
-        # also contains `EtcdCluster`, so look for `EtcdClusterArgs` there.
+        # `--typed` must be refused if the existing program is not typed. The loop below refuses a
+        # flag whose text the file lacks, so choose a text that only a typed program has.
+        # `EtcdCluster` would not do, because the other program contains that word too.
         typed_name = "EtcdCluster" if self.is_typed else "EtcdClusterArgs"
         expected = [
             *(("--node", self.file_of_nodes, node) for node in self.nodes or ()),
@@ -217,8 +232,8 @@ class Blueprint:
     def _has(self, file: str, value: str, *, is_name: bool = False) -> bool:
         # A domain login such as DOMAIN\user has a doubled backslash in Python source, so undo that.
         text = init_project.read(self.folder / file).replace("\\\\", "\\")
-        # A user's name often also occurs as a directory in a key's path, which must not count as a
-        # match.
+        # A user's name often also occurs as a directory in a key's path, as in /home/admin/.ssh. So
+        # for a name, ignore a match that has a slash next to it.
         longer = r"[\w./-]" if is_name else r"[\w.-]"
         return bool(re.search(rf"(?i)(?<!{longer}){re.escape(value)}(?!{longer})", text))
 

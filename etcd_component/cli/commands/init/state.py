@@ -28,7 +28,7 @@ class StatePlace:
     """What `init` has found out about a stack in the chosen backend."""
 
     stack: str
-    """The stack's name, with the organization of the selected stack if none was given."""
+    """The stack's name. A bare name gets the organization of a selected stack with that name."""
     has_stack: bool
     needs_passphrase: bool
 
@@ -104,8 +104,9 @@ def _has_own_stack(
                 " no cluster, delete the lines that begin with `encrypt` in its stack file"
             )
         return False
-    # Pulumi Cloud writes no salt or key into the stack file. There a stack counts as this project's
-    # if the user has selected it.
+    # A salt or key in the stack file (`was_created`) proves that the stack is this project's, but
+    # Pulumi Cloud writes neither. So also accept a stack that the user has selected, if it is in
+    # Pulumi Cloud or has no resources.
     if was_created or (
         found["current"] and (project.is_cloud(url) or not found.get("resourceCount"))
     ):

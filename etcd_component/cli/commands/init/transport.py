@@ -23,14 +23,17 @@ from etcd_component.ssh.sudo import sudo_password
 def why_openssh(
     nodes: Sequence[str], user: str | None, key: str | None, written_key: str | None
 ) -> str:
-    """Return why a new project needs OpenSSH's transport; empty if not. Nothing is contacted.
+    """Return why a new project needs OpenSSH's transport; empty if it does not.
 
-    `key` is the absolute path of `--ssh-key`, and `written_key` its form for that transport.
+    No machine is contacted. `key` is the absolute path of `--ssh-key`, and `written_key` is that
+    path as the project would record it for OpenSSH.
     """
     refusals = Diagnostics()
     _settings(user, written_key, Transport.OPENSSH, refusals)
     if refusals.errors:
-        return ""  # The file in $ETCD_SITE has a key that OpenSSH cannot take.
+        # The settings would be invalid with OpenSSH, for example because the file in $ETCD_SITE
+        # holds a private key. So do not choose OpenSSH.
+        return ""
     settings = _settings(user, key and FlagPath(key), None, Diagnostics()).context.login_settings
     if settings.uses_openssh:
         return "your site file has it"

@@ -90,7 +90,8 @@ def _record_if_trusted(hop: Hop, trusted: Collection[str], login: Login) -> str:
             f"its host key has changed to {fingerprint}, so another machine may be answering. If"
             f" you have reinstalled it, run `{forget}`"
         )
-    # A key of another type, or a CA, is checked by the preflight's login.
+    # The user already trusts this key, a key of another type, or a CA for this host. Record
+    # nothing: the login of the preflight checks verifies the host later.
     if known or (hop.trust and hop.trust.knows(hop.login)):
         return ""
     if trusted or not dialog.has_person():

@@ -88,7 +88,8 @@ def _arrived_command(proposal: Proposal, *, is_alone: bool, has_login: bool) -> 
             words += ["--scope", client["prefix"]]
     # Omit scopes without a running member: only the user knows whether they are still in use.
     for scope in (each for each in proposal.scopes if each.servers):
-        # Without a stored list of members, a count would miss a Patroni that is stopped.
+        # If etcd holds no list of the scope's members, our count would miss a stopped Patroni. So
+        # print a placeholder that the user must fill in.
         count = len(scope.known) if scope.roster else "NUMBER"
         words += ["--members", f"{scope.prefix}={count}"]
     words += ["--ask-root-password"] if has_login else []

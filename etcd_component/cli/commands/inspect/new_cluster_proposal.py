@@ -112,7 +112,8 @@ def _group_by_cluster(
         for store in machine.contents.stores
         if (machine.node.address, store.pid) in running
     ]
-    # A member that does not answer belongs to the cluster that lists it.
+    # A member that does not answer reports no cluster ID. So look up its peer URL in the member
+    # lists of those that do answer.
     listed = {
         peer.peer_url: each.store.cluster_id for each in members for peer in each.store.members
     }

@@ -25,6 +25,7 @@ class NewLogins:
     """
 
     wanted: Transport
+    """The transport to switch to."""
     configuration: Configuration | None = None
     settings: LoginSettings | None = None
     """The stack's SSH settings.
@@ -32,7 +33,9 @@ class NewLogins:
     Set only for a switch to the built-in transport with an inventory.
     """
     user: str = ""
+    """The value of `--ssh-user`; empty if the flag is not given."""
     key_file: str = ""
+    """The path from `--ssh-key`; empty if the flag is not given or selects the SSH agent."""
 
     def for_machine(self, machine: RecordedMachine) -> Login:
         """Return a machine's new login, with the recorded host keys.
@@ -92,7 +95,8 @@ class NewLogins:
                 problems, fixes = zip(*error.findings, strict=True)
                 obstacle = join(", and ", problems), join("; also ", fixes)
                 return replace(_to_builtin(recorded), obstacle=obstacle)
-        return _to_builtin(recorded)  # Nothing connects to a lost machine, so it needs no key.
+        # Nothing connects to a machine that is no longer in use, so look up no private key for it.
+        return _to_builtin(recorded)
 
     def _resolve_builtin_login(self, recorded: Login, *, may_dial: bool) -> Login:
         """Return the login that the built-in transport makes. Raises LoginError."""
