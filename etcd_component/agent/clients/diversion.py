@@ -1,10 +1,11 @@
 """A diversion: resetting Patroni's connections, to test whether it can use the other members.
 
-This member still accepts Patroni meanwhile, so Patroni can return if the test fails.
+This member still accepts Patroni meanwhile, so Patroni can come back to it if the test fails.
 
-When Patroni loses a connection, it connects to the same member again. Only if that attempt fails
-does it try the others, and if they all fail, it returns at once (`patroni/dcs/etcd.py`). So exactly
-one attempt is reset: after a second one, Patroni could find that no member answers.
+When Patroni loses a connection, it first reconnects to the same member. Only if that attempt fails
+does Patroni try the other members. If they all fail, Patroni connects to this member again without
+a pause (`patroni/dcs/etcd.py`). So the diversion resets the established connection and the first
+attempt to reconnect, but no later attempt: that could leave Patroni with no member that answers.
 """
 
 from __future__ import annotations

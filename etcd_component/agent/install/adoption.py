@@ -47,10 +47,11 @@ def examine(subject: Subject) -> tuple[Found | None, list[MachineFinding]]:
     options, record = subject.options, subject.state.adoption
     if subject.succeeds:
         stack_takeover.require_not_superseded(subject.paths, subject.state, options.owner)
-        # The member comes from another stack, so return no member. `begin` would record its unit as
-        # the former one, but that unit is etcd-node's, or the other stack has already recorded the
-        # former unit. Do not compare the version either: the rolling restart changes it, with the
-        # usual checks.
+        # This stack takes the member over from another stack. Return None as the member, so that
+        # the caller skips `begin`, which would record the running unit as the former unit. That
+        # would be wrong: either the running unit is our own (etcd-node's), or the other stack has
+        # already recorded the former unit. Pass no version to compare either, because the rolling
+        # restart changes the version, with the usual checks.
         return None, _inspect(options, _cluster_id(options.adopt), None)[1]
     if not subject.is_adopted or subject.is_occupied:
         return None, []
@@ -133,7 +134,10 @@ def begin(subject: Subject, found: Found) -> None:
 def copy_programs(state: NodeState, version: str) -> bool:
     """Install copies of the former programs, which no package upgrade can change.
 
-    Returns whether this version is installed that way. Raises Refusal.
+    Return True if `version` is installed afterwards, whether it was copied now or was already
+    there. Return False if the caller must install it in the usual way: the member was not adopted
+    from another tool, it ran another version, or its programs cannot be found or copied. Raises
+    Refusal.
     """
     record = state.adoption
     if record is None or not record.is_foreign:

@@ -67,9 +67,11 @@ def build_content(sent: bytes, interpreter: str) -> bytes:
 
 
 def installed_sha256(path: Path = PROGRAM) -> str:
-    """Return the checksum that the installed program had when it was uploaded.
+    """Return the SHA-256 of the upload from which the installed program was built.
 
-    The result differs if the file was changed since, and is empty if it is missing.
+    That checksum is read from the archive's comment. If the installed file was changed since,
+    return the SHA-256 of its present content instead, which does not match the upload's. Return ""
+    if the file is missing or empty.
     """
     content = files.read_bytes(path)
     return _checksum(content) if content else ""

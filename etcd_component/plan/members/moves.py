@@ -35,8 +35,9 @@ def count_moves(previous: ClusterRecord, instance: Instance) -> int:
 def _expects_data_from(previous: ClusterRecord, instance: Instance, restored: int) -> str:
     """Return the former address of a member whose data must be found at its new one, or "".
 
-    The value is an input of a Pulumi resource. Keep it after the move, until a rejoin, repair or
-    restore, because the next update would otherwise see a changed input.
+    The address is part of the command line of the node's `claim` step. If it were dropped after the
+    move, Pulumi would show a change in the next update and run that step again. So keep the address
+    until a rejoin, repair or restore, which changes that command line anyway.
     """
     if previous.moves(instance):
         return previous.instances[instance.name].address
@@ -82,9 +83,10 @@ def refuse_for_learners(plan: ClusterPlan) -> Iterator[PlanProblem]:
 def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
     """Return whether etcd's member list is known to have another peer URL than the declared one.
 
-    After an interrupted update, the state does not show which URL is listed, and the edit may be
-    going back to that URL. Return False then, and leave the decision to the node, which sees the
-    member list.
+    If an update was interrupted while it changed the peer URL, the state does not show whether etcd
+    lists the old or the new URL. The user may since have declared the old URL again, and if etcd
+    still lists the old URL, nothing changes. So return False after such an update, and leave the
+    decision to the node, which sees the member list.
     """
     if applied.peer_url in {"", instance.peer_url}:
         return False
@@ -94,10 +96,12 @@ def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
 
 
 def changes_peer_port(previous: ClusterRecord, cluster: Cluster) -> bool:
-    """Return whether a member has another peer port than the declared one.
+    """Return whether the inventory declares a new peer port for a member.
 
-    An update records the new port before it reaches a node. So after a revert, the declared port
-    may still be the installed one, which is no change.
+    A port is new if it is neither in the URL that the last update declared (`previous.peer_urls`)
+    nor in the URL of the member's installed configuration (`peer_url`). The two differ if that
+    update recorded another port and was interrupted before it configured the node. If the user then
+    declares the installed port again, that does not count as a change.
     """
     urls = previous.peer_urls
     return any(

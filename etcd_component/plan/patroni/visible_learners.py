@@ -89,24 +89,33 @@ def _find_voters_stopping_beside(
 ) -> list[str]:
     """Return the voters that stop before the update hides, promotes or removes a learner.
 
-    An update first removes the instances that never joined. Moves and replacements follow. It then
-    removes lost members, joins and promotes, and does its rolling restart. Undeclared members leave
-    last, in any order.
+    An update has these phases:
+
+    1. It removes the instances that never joined.
+    2. It moves and replaces members, which stops them.
+    3. It removes lost members, and joins and promotes members.
+    4. It does the rolling restart. A learner becomes hidden when it restarts: before the voters
+       with `plan.hides_learners_first`, and otherwise after them.
+       An adopted learner is already hidden in phase 3, where its join restarts it.
+    5. It removes the undeclared members, in any order.
     """
     voters = _find_stopping_voters(stack, plan)
     assert learner.listed
     if learner.listed.is_at(each.peer_url for each in plan.unjoined_removals):
-        return []
+        return []  # The learner is removed in phase 1, before any voter stops.
     member = _find_declared(plan, learner)
     if member is None or member.action is MemberAction.SKIP:
-        return voters
+        return voters  # The learner stays visible, or leaves only in phase 5.
     if not stack.run.may_update(member.name):
-        return voters
+        return voters  # This run excludes the learner's steps, so the learner stays visible.
     if member.instance.learner and not member.instance.lost:
         if not member.is_hidden:
-            return voters
+            return voters  # The learner's configuration keeps it visible.
         if member.action is not MemberAction.ADOPT and not plan.hides_learners_first:
+            # The learner is hidden at the end of phase 4, so omit only the voters of phase 5.
             return [name for name in voters if name not in names_of(plan.leaving)]
+    # The learner is removed, promoted or hidden before the voters restart in phase 4, so only the
+    # voters of phase 2 count.
     early = {*names_of(plan.moving), *replaced_members(stack)}
     return [name for name in voters if name in early]
 

@@ -1,4 +1,7 @@
-"""Before the steps, deliver credentials to each Patroni that could not log in after a restart.
+"""Deliver credentials to each Patroni whose login would fail after a restart of etcd.
+
+The delivery runs before the update's steps (its Pulumi resources), because a step may restart etcd
+and so invalidate Patroni's auth token.
 
 A delivery writes a client's files on its servers and reloads its programs. Only files that the
 state has recorded are delivered here, so this delivery waits for no Output and advances no
@@ -60,9 +63,11 @@ def _deliver(
     ]
     accepted = plan.cluster.settings.accept_demotion
     if seen.is_cure:
-        # This update may let the cluster accept writes again, so it goes ahead even if a login
-        # fails, and it invalidates Patroni's auth tokens. Treat every scope's demotion as accepted,
-        # so that each primary is reloaded even if the reload of a replica fails.
+        # This update may clear an alarm that stops writes, so it goes ahead even if a login fails,
+        # and it invalidates Patroni's auth tokens. Normally a primary is not reloaded after a
+        # replica's reload has failed, so that it keeps its working token. Here it would lose that
+        # token anyway, and needs the new login. So treat every scope's demotion as accepted, which
+        # makes `Deployer` reload each primary regardless of its replicas.
         accepted = tuple(each.prefix for each in seen.reading.scopes)
     deployer = Deployer(visit, lambda: seen.reading, accepted, payloads)
     display.progress(f"Correcting the login of Patroni on {_addresses(places)}")

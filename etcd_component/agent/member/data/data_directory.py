@@ -46,8 +46,9 @@ _ELSEWHERE = advise_another_directory()
 def find_path_problem(path: Path, real: Path, choose: Remedy = _ELSEWHERE) -> MachineFinding | None:
     """Return a finding if the path is a system directory or has a broken link, or else None.
 
-    `real` is the path with links resolved. Checks, creation and removal use that path; the links
-    are kept.
+    `path` is the configured data directory, and `real` is `path` with its symbolic links resolved.
+    The agent checks, creates and removes the directory at `real`, so it never replaces or deletes a
+    link that leads there.
     """
     # Resolving leaves circular links in place, so a link that remains in `real` is broken.
     for part in (real, *real.parents):
