@@ -27,9 +27,10 @@ class Member:
     """Empty if the member was added to a running cluster and has never started."""
     peer_urls: tuple[str, ...]
     client_urls: tuple[str, ...]
-    """The URLs at which the member serves, with HTTPS even if they are advertised as hidden.
+    """The URLs at which the member serves clients; empty if it has never started.
 
-    Empty if the member never started.
+    A learner may advertise `unixs://` URLs to hide from Patroni (see `hidden_urls`). This field has
+    the real `https://` URLs in that case too.
     """
     is_learner: bool = False
     is_hidden: bool = False
@@ -37,7 +38,10 @@ class Member:
 
     @classmethod
     def from_json(cls, member_id: int, record: Mapping[str, Any]) -> Member:
-        """Parse an entry of a member list. Each API of etcd writes the ID in another way."""
+        """Parse an entry of a member list, except for its ID.
+
+        etcd's APIs write the ID in different ways, so the caller parses it and passes `member_id`.
+        """
         advertised = [str(url) for url in record.get("clientURLs") or ()]
         return cls(
             member_id,
@@ -196,10 +200,11 @@ def find_by_peer_url(members: Iterable[Member], urls: Sequence[str]) -> Member |
 
 
 def voter_urls(members: Iterable[Member], excluding: Sequence[str] = ()) -> list[str]:
-    """Return the started voters' client URLs, except those with a peer URL in `excluding`.
+    """Return a client URL for each started voter that has no peer URL in `excluding`.
 
-    Members with low numbers in their names come first. The last members may be about to leave, or
-    may have just joined, and a member rejects membership changes during its first five seconds.
+    Callers try the URLs in order, so members with low numbers in their names come first. Those with
+    high numbers may be about to leave, or may have just joined, and a member rejects membership
+    changes during its first five seconds.
     """
     voters = [member for member in members if member.is_voter and member.started]
     voters.sort(key=lambda voter: (len(voter.name), voter.name))

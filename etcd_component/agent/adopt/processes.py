@@ -132,9 +132,11 @@ def _container(pid: int) -> str:
 
 
 def _with_service(found: Found) -> Found:
-    """Add the systemd service that runs the process, if there is one.
+    """Return `found` with the systemd service that runs the process, if there is one.
 
-    Only root can have created a service, so the files that its process names are safe to read.
+    If there is a service, the inspection reads, as root, the configuration file and certificates
+    that the process names. That is safe because only root can create a service. Without this
+    condition, any user could start a program called etcd and make root read any file.
     """
     units = [part for part in _cgroup(found.pid).split("/") if part.endswith(".service")]
     if not units:

@@ -1,4 +1,7 @@
-"""The part of `join` for a member that is adopted from another stack. Its unit stays."""
+"""The part of `join` for a member that is adopted from another Pulumi stack.
+
+Such a member already runs under our systemd unit, so it needs no change of units (`switch.py`).
+"""
 
 from __future__ import annotations
 

@@ -43,8 +43,9 @@ def run(run: Run[RemovalOptions]) -> None:
     _remove_units()
     doing("removing files")
     kept = _remove_data(remove=run.options.remove_data)
-    # Keep the user if data remains, since the user owns the data. Also keep it if the records are
-    # gone: an earlier, interrupted run may have kept data.
+    # Keep the monitor's system user if data remains, since that user owns the data. Also keep the
+    # user if the files `INSTALLED` and `REAL_DATA` are both gone: an earlier run may have deleted
+    # them and kept the data, which this run then cannot find.
     is_unused = not kept and (INSTALLED.exists() or REAL_DATA.exists())
     if is_unused and service_account.exists(USER) and not process.run("userdel", USER).ok:
         warn(f"the user {USER} cannot be removed")

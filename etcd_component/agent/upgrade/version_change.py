@@ -52,9 +52,9 @@ def check(
     paths = instance.paths
     if not state.has_joined:
         return None
-    # Skip the checks if the member's next start already uses this version, unless the change is
-    # unfinished and the member runs. The checks must not block the repair of a member that has
-    # switched but is down.
+    # If the link to etcd's program already points to this version, repeat the checks only while the
+    # version change is unfinished and the member runs. Skip them for a member that is down, because
+    # they must not block its repair.
     if software.is_linked(paths, version) and not (
         state.former_version and systemd.is_active(paths.unit)
     ):
@@ -96,10 +96,14 @@ def check(
 
 
 def own_version(instance: Instance, state: NodeState, client: EtcdClient) -> str:
-    """Return the version of this member.
+    """Return the etcd version of this member, or "none" if it is unknown.
 
-    Prefer the running version, then the one before an incomplete version change, then the last
-    started one. The linked version comes last, because the link may have been changed by hand.
+    Use the first of these that is known:
+
+    1. The version that the running member reports.
+    2. The version before an unfinished version change.
+    3. The last started version, but only while the member's unit is active.
+    4. The linked version. It comes last because the link may have been changed by hand.
     """
     running = client.versions_or_none(instance.peer_url)
     if running is not None:

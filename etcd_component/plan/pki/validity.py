@@ -10,11 +10,15 @@ HOURS_PER_DAY: Final = 24
 
 
 def build_plan(before: CertificateRecord, days: int, now: float) -> Validity:
-    """Return a validity of `days`, in hours, with an extra hour toggled to force a reissue.
+    """Return two validities of `days`, in hours: the planned one, and one that forces a reissue.
 
-    Pulumi's TLS provider renews an expired certificate, but not one that was issued while the clock
-    was ahead. Nodes and clients reject such a certificate until its start time. Any change of the
-    validity makes the provider issue it again, so the extra hour is added or removed.
+    Pulumi's TLS provider reissues a certificate whenever its validity changes. If `days` has
+    changed, both values are therefore simply `days` in hours. Otherwise the second value is the
+    recorded validity with an extra hour added or removed.
+
+    The planned value is then the recorded validity, unless the certificate is postdated (issued
+    while the clock was ahead). Nodes and clients reject such a certificate until its start time,
+    and the provider does not renew it, so the second value is planned to force a reissue.
     """
     hours = days * HOURS_PER_DAY
     if before.hours // HOURS_PER_DAY != days:

@@ -72,8 +72,9 @@ def _find_accepted_key(login: Login) -> Login | None:
 
 
 def _is_refusal(log: str) -> bool:
-    # Check only the last line, so that a refusal by the bastion does not count as the machine's.
-    # After the bastion's refusal, the last line reports a closed connection.
+    # "Permission denied" counts only in the last line, so that the bastion's refusal is not taken
+    # for the machine's: after the bastion's, the last line reports a closed connection. "Too many
+    # authentication failures" counts anywhere in the log, even if it comes from the bastion.
     last_line = log.strip().rpartition("\n")[2]
     return "Permission denied" in last_line or "Too many authentication failures" in log
 

@@ -30,8 +30,9 @@ def reveal_until_boot(paths: Paths) -> None:
     If the machine loses power before the promotion, the learner therefore comes back hidden.
     """
     if node_state.read(paths).hides_client_url:
-        # Patroni can discover the member only after its next start, so the wait for Patroni counts
-        # from that start.
+        # Before an update removes a member, it waits until Patroni has had time to discover a
+        # remaining one. Patroni can discover this member only after its next start, so write the
+        # marker that makes the wait count from that start.
         markers.begin_endpoint_change(paths)
         markers.reveal_until_boot(paths)
     update_configuration(paths)

@@ -129,8 +129,8 @@ def _update_finding(
 
 def _revert_remedy(operation: Operation, situation: Situation, rows: tuple[Row, ...]) -> Remedy:
     if operation is Operation.GROW and any(row.is_changing and row.is_up for row in rows):
-        # Offer no way back, because a running member can be removed only after the state has
-        # recorded its join.
+        # A new member already runs, but an update can remove it only after Pulumi's state has
+        # recorded its join. So do not advise deleting it from the inventory to undo the join.
         return NO_REMEDY
     alone = replace(situation, under_way=frozenset({operation}))
     if table.decide(alone, Operation.REVERT).outcome is not Outcome.TAKE_BACK:
@@ -140,10 +140,11 @@ def _revert_remedy(operation: Operation, situation: Situation, rows: tuple[Row, 
 
 
 def _destroy_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> StatusFinding:
-    """Return the finding about an unfinished destroy.
+    """Return the finding about an unfinished destroy, or an unfinished removal of the cluster.
 
-    If the stack has other clusters, its state looks the same after this one was deleted from the
-    inventory, so the advice covers both cases.
+    In a stack with several clusters, an update removes a cluster that was deleted from the
+    inventory. The state does not show whether such an update or a destroy has stopped halfway, so
+    the advice for such a stack fits both.
     """
     type_, problem = UNFINISHED[Operation.DESTROY], "a destroy was refused or interrupted"
     finish = Remedy(
@@ -164,8 +165,9 @@ def _destroy_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> StatusFi
             # No update can undo the destroy, so advise only the recovery of the data. Its steps
             # also finish the destroy, once the last copy of the data is safe.
             return StatusFinding(type_, problem, recovery)
-        # A plain destroy gets this far only after all nodes have agreed to it, so advise finishing
-        # it.
+        # Members are uninstalled and the quorum is lost. Without `--continue-on-error`, a destroy
+        # uninstalls members only after every node's guard has allowed it. So assume that the
+        # destroy was intended, and advise finishing it.
         has_data = found.kept is erased_members.Kept.DATA
         return StatusFinding(type_, problem, finish, alternative=keep if has_data else recovery)
     if decision.is_refused:
