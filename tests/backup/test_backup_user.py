@@ -25,7 +25,7 @@ def test_root_may_grant_a_role_right_after_its_own_creation(programs, tmp_path, 
             return call(method, body)
 
         root = SimpleNamespace(desired=LOGIN)
-        access._make_root(SimpleNamespace(settle=settle, credentials=root))
+        access._make_root(SimpleNamespace(call_with_retries=settle, credentials=root))
         token = call("auth/authenticate", LOGIN)["token"]
         call("auth/user/add", {"name": "etcd-backup", "password": "secret"}, token)
         granted = call("auth/user/grant", {"user": "etcd-backup", "role": "root"}, token)

@@ -80,7 +80,7 @@ class Root:
         assert isinstance(etcd_error(answer["message"]), done_before), answer
         return None
 
-    settle = call
+    call_with_retries = call
 
 
 @pytest.mark.sampled(1)
