@@ -4,6 +4,7 @@ Of this package's other folders, the model imports only `advice` (the wording of
 `etcd_api` (facts about etcd and its versions).
 """
 
+import importlib
 from typing import Any
 
 from etcd_component.etcd_api.quorum import quorum
@@ -71,7 +72,12 @@ __all__ = [
 
 
 def __getattr__(name: str) -> Any:
-    """Return a class by its name in release 0.1, with a deprecation warning."""
+    """Return a class or a module by its name in an earlier release, with a deprecation warning."""
+    if name == "workstation":
+        # The plugin entry point of releases up to 0.9 imports this module from here.
+        current = "etcd_component.toolchain.workstation"
+        deprecated.warn(f"{__name__}.{name}", current)
+        return importlib.import_module(current)
     if name not in deprecated.NAMES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     deprecated.warn(name, deprecated.NAMES[name])

@@ -16,6 +16,10 @@ def split_sections(text: str) -> dict[str, str]:
     return {name: f"{body}\n" if body else "" for name, body in zip(parts[::2], bodies)}
 
 
+sections = split_sections
+"""The name that the manual of releases up to 0.9 tells programs to import."""
+
+
 def join_sections(files: Mapping[str, str]) -> str:
     """Join files, each after a line `--- NAME`. Contents must end with a newline or be empty."""
     return "".join(f"--- {name}\n{content}" for name, content in files.items())
