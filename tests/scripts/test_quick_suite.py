@@ -19,7 +19,7 @@ NOBODY = 65534
 ABSENT = re.compile(r"pulumi.*|go|git|make|ssh.*|sftp|openssl|ps|pgrep|zstd|curl|sudo|systemctl")
 """Programs that a small image of Python lacks."""
 MOCKS = "tests/unit/resources/testing/test_mocks.py"
-PROPERTIES = "tests/unit/model/test_suggestions.py"
+PROPERTIES = "tests/unit/text/test_suggestions.py"
 ADVICE = "pip install -e '.[test]'"
 SKIPPED_WITHOUT_PROC = [
     "test_guard.py::test_deleted_database_is_saved_with_its_last_writes[data/member/snap]",
