@@ -1,4 +1,4 @@
-"""The life of a cluster: its changes under clients that write, and a create from a distance."""
+"""The life of a cluster: its changes under clients that write, and creates near and far."""
 
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -21,9 +21,12 @@ _CONNECTED_SECONDS = 5
 
 _ROWS = (
     ("preview of an empty stack", "preview", "s"),
+    ("create", "create", "s"),
+    ("  the same with plain ssh", "bare", "s"),
+    ("  create / plain ssh", "create / bare", "x"),
     (f"create, {_ROUND_TRIP_MS} ms away", "far create", "s"),
-    ("  the same with plain ssh", "far bare", "s"),
-    ("  create / plain ssh", "far create / far bare", "x"),
+    ("  far / near", "far create / create", "x"),
+    ("an update without a change", "no change", "s"),
     *rows_of(f"minor upgrade, {minor_of(_OLDER)} to {minor_of(RECOMMENDED)}", "upgrade"),
     *rows_of("one setting changed", "change"),
     ("  writes acknowledged", "change writes", ""),
@@ -95,7 +98,12 @@ def _steps(site: Site, size: int, *, is_whole: bool) -> Iterator[Figures]:
     if is_whole:
         yield defrag.defragment(site, access)
     yield {"destroy": site.pulumi("destroy", "--yes", "--skip-preview").seconds}
-    yield _create_from_afar(site, size)
+    yield {"bare": bare.put_cluster(site, size)}
+    yield {"create": _create(site, size)}
+    with site.restarting(0):
+        yield {"no change": site.up().seconds}
+    with site.lab.delayed_ssh(_ROUND_TRIP_MS):
+        yield {"far create": _create(site, size)}
     if size == SIZE and is_whole:
         yield adoption.adopt(site)
 
@@ -108,10 +116,9 @@ def _change_members(
     return under_writes(name, site, access, site.start_up)
 
 
-def _create_from_afar(site: Site, size: int) -> Figures:
+def _create(site: Site, size: int) -> float:
+    """Create the stack with an empty state on new machines, and return the seconds."""
     site.forget()
-    with site.lab.delayed_ssh(_ROUND_TRIP_MS):
-        plain_ssh = bare.put_cluster(site, size)
-        site.fresh(size)
-        site.configure(size)
-        return {"far bare": plain_ssh, "far create": site.up().seconds}
+    site.fresh(size)
+    site.configure(size)
+    return site.up().seconds

@@ -92,8 +92,9 @@ def test_a_ratio_beside_a_release_is_taken_within_each_run() -> None:
 
 
 def test_the_report_has_the_ratios_of_what_was_measured() -> None:
-    text = words(life.as_text({"three": [{"far create": 20.0, "far bare": 4.0}]}))
-    assert "40 ms away 20 s the same with plain ssh 4.0 s create / plain ssh 5.0 x" in text
+    text = words(life.as_text({"three": [{"create": 20.0, "bare": 4.0, "far create": 24.0}]}))
+    assert "create 20 s the same with plain ssh 4.0 s create / plain ssh 5.0 x" in text
+    assert "40 ms away 24 s far / near 1.2 x" in text
     assert "adoption / the next rolling restart -" in text
 
 
