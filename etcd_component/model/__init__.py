@@ -1,10 +1,11 @@
 """The cluster model: frozen dataclasses without side effects.
 
 Of this package's other folders, the model imports only `advice` (the wording of messages) and
-`etcd_api` (facts about etcd and its versions).
+`etcd_api` (facts about etcd and its versions). A name that has moved elsewhere is imported only
+when a program asks for it here; `deprecated.NAMES` lists those names.
 """
 
-import importlib
+import pkgutil
 from typing import Any
 
 from etcd_component.etcd_api.quorum import quorum
@@ -72,13 +73,8 @@ __all__ = [
 
 
 def __getattr__(name: str) -> Any:
-    """Return a class or a module by its name in an earlier release, with a deprecation warning."""
-    if name == "workstation":
-        # The plugin entry point of releases up to 0.9 imports this module from here.
-        current = "etcd_component.toolchain.workstation"
-        deprecated.warn(f"{__name__}.{name}", current)
-        return importlib.import_module(current)
+    """Return what an earlier release had under this name, with a deprecation warning."""
     if name not in deprecated.NAMES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    deprecated.warn(name, deprecated.NAMES[name])
-    return globals()[deprecated.NAMES[name]]
+    deprecated.warn(f"{__name__}.{name}", deprecated.NAMES[name])
+    return pkgutil.resolve_name(deprecated.NAMES[name])

@@ -1,4 +1,4 @@
-"""Compatibility with the programs and inventories of release 0.1: maps old names to current ones.
+"""Compatibility with programs and inventories of earlier releases: maps old names to current ones.
 
 docs/reference/upgrading.md has the list, and tests/integration/test_deprecated.py compares it with
 0.1.
@@ -23,8 +23,12 @@ PARAMETERS: Final = {
     "etcd_reseat": "etcd_rejoin",
     "etcd_undeclared_access": "etcd_unmanaged_access",
 }
-NAMES: Final = {"GIVEN": "EXTERNAL", "Mistake": "ConfigurationError"}
-"""The current names of what `etcd_component.model` exported in release 0.1."""
+NAMES: Final = {
+    "GIVEN": "etcd_component.model.EXTERNAL",
+    "Mistake": "etcd_component.model.ConfigurationError",
+    "workstation": "etcd_component.toolchain.workstation",
+}
+"""The current paths of what programs of earlier releases import from `etcd_component.model`."""
 KINDS: Final = {"plain": "generic"}
 _AUTHORITIES: Final = {"given": "external"}
 _VALUES: Final = {"ca_trusted": _AUTHORITIES, "ca_signing": _AUTHORITIES, "kind": KINDS}

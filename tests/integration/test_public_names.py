@@ -2,6 +2,7 @@
 
 import importlib
 import json
+import pkgutil
 import re
 import subprocess
 import sys
@@ -58,6 +59,23 @@ def today(former):
 def test_every_name_exists(former, today):
     assert "etcd_component.model:Settings.version" in former["names"]
     assert former["names"].keys() - today["names"].keys() - GONE == set()
+
+
+@pytest.mark.parametrize(
+    ("former_path", "current_path"),
+    [
+        ("model.GIVEN", "model.EXTERNAL"),
+        ("model.Mistake", "model.ConfigurationError"),
+        ("model.workstation", "toolchain.workstation"),
+        ("shared.protocol.sections.sections", "shared.protocol.sections.split_sections"),
+    ],
+)
+def test_a_former_import_path_works_and_warns_of_the_current_one(former_path, current_path):
+    module, _, name = f"etcd_component.{former_path}".rpartition(".")
+    with pytest.warns(DeprecationWarning, match=f"use etcd_component.{current_path}$") as warned:
+        found = getattr(importlib.import_module(module), name)
+    assert found is pkgutil.resolve_name(f"etcd_component.{current_path}")
+    assert [each.filename for each in warned] == [__file__]
 
 
 def test_every_function_takes_the_same_arguments(release, former, today):

@@ -4,7 +4,6 @@ import sys
 
 import pytest
 
-from etcd_component import model
 from etcd_component.toolchain import workstation
 
 pytestmark = pytest.mark.core
@@ -16,8 +15,3 @@ def test_only_windows_is_refused(monkeypatch, platform):
         patch.setattr(sys, "platform", platform)
         refusal = workstation.refusal()
     assert ("Windows is not supported" in refusal) if platform == "win32" else not refusal
-
-
-def test_the_former_import_path_works_with_a_warning():
-    with pytest.warns(DeprecationWarning, match="toolchain.workstation"):
-        assert model.workstation is workstation
