@@ -19,13 +19,13 @@ def test_root_may_grant_a_role_right_after_its_own_creation(programs, tmp_path, 
     steps = itertools.count()
     with serving(programs, tmp_path / "data", *FLAGS) as call:
 
-        def settle(method, body, done_before=None):
+        def call_with_retries(method, body, done_before=None):
             if next(steps) == commit_before:
                 call("maintenance/hash", {})
             return call(method, body)
 
         root = SimpleNamespace(desired=LOGIN)
-        access._make_root(SimpleNamespace(call_with_retries=settle, credentials=root))
+        access._make_root(SimpleNamespace(call_with_retries=call_with_retries, credentials=root))
         token = call("auth/authenticate", LOGIN)["token"]
         call("auth/user/add", {"name": "etcd-backup", "password": "secret"}, token)
         granted = call("auth/user/grant", {"user": "etcd-backup", "role": "root"}, token)
