@@ -9,6 +9,8 @@ from etcd_component.guest.programs import configuration
 from etcd_component.guest.programs.configuration import ProgramConfiguration
 from etcd_component.guest.vip_manager.vip_settings import TRIGGER
 
+_CITUS = ("PATRONI_CITUS_GROUP", "PATRONI_CITUS_DATABASE")
+
 
 def describe(found: ProgramConfiguration, keys: str) -> str:
     """Describe the settings that give the program other keys than the client's, with the fix."""
@@ -37,9 +39,16 @@ def describe_next_start(found: ProgramConfiguration, restarted: ProgramConfigura
     causes = " and ".join(_describe_setting(restarted, name) for name in changed)
     return (
         f"{found.installation.title} would use {restarted.keys} after a restart, and leave its"
-        f" cluster, because {causes or 'its unit sets another Citus group'}. Fix: unless you intend"
-        " that, delete the variable, and run `systemctl daemon-reload`"
+        f" cluster, because {causes or _describe_citus_change(found, restarted)}. Fix: unless you"
+        " intend that, undo this change of its unit, and run `systemctl daemon-reload`"
     )
+
+
+def _describe_citus_change(found: ProgramConfiguration, restarted: ProgramConfiguration) -> str:
+    """Name the variables that a restart would add, change or drop, and that set the Citus group."""
+    names = [name for name in _CITUS if found.layers.get(name) != restarted.layers.get(name)]
+    changed = " and ".join(f"`{name}`" for name in names) or "its Citus group"
+    return f"{found.installation.unit_name} now differs in {changed}"
 
 
 def _find_differing_names(found: ProgramConfiguration, keys: str) -> list[str]:

@@ -105,6 +105,17 @@ def test_a_variable_that_moves_the_keys_at_the_next_start_is_named(server, etcd)
     assert '`PATRONI_NAMESPACE` in patroni.service is "other"' in advice
 
 
+def test_a_variable_that_changes_the_citus_group_at_the_next_start_is_named(server, etcd):
+    file = server.one_file(bundle := etcd.bundle())
+    environment = server.units[0].environment
+    environment |= {"PATRONI_CITUS_DATABASE": "citus", "PATRONI_CITUS_GROUP": "0"}
+    server.start()
+    environment["PATRONI_CITUS_GROUP"] = "1"
+    advice = problem(server, bundle, config=file)
+    assert "would use /pg/main/1/ after a restart" in advice
+    assert "because patroni.service now differs in `PATRONI_CITUS_GROUP`. Fix" in advice
+
+
 @pytest.mark.parametrize("missing", [["ip"], ["netmask"], ["interface"], [*ADDRESS]])
 @pytest.mark.parametrize("is_null", [False, True])
 def test_each_missing_setting_of_the_address_is_named(server, vip, missing, is_null):
