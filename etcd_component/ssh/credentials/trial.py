@@ -1,5 +1,6 @@
 """A trial login that finds which of several private keys a machine accepts."""
 
+import re
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -11,6 +12,9 @@ from etcd_component.ssh.errors import USE_OPENSSH, InspectionError, LoginError
 
 _SECONDS = 6
 _ACCEPTED = "debug1: Server accepts key: "
+_REFUSED = re.compile(r"Permission denied \(|Too many authentication failures")
+_NO_TUNNEL = re.compile(r"_exchange_identification|Connection closed by UNKNOWN port")
+"""What `ssh` logs after the bastion has refused the login, so that the machine was not reached."""
 
 
 def accepted_login(login: Login, keys: Sequence[Key]) -> Login:
@@ -72,11 +76,8 @@ def _find_accepted_key(login: Login) -> Login | None:
 
 
 def _is_refusal(log: str) -> bool:
-    # "Permission denied" counts only in the last line, so that the bastion's refusal is not taken
-    # for the machine's: after the bastion's, the last line reports a closed connection. "Too many
-    # authentication failures" counts anywhere in the log, even if it comes from the bastion.
-    last_line = log.strip().rpartition("\n")[2]
-    return "Permission denied" in last_line or "Too many authentication failures" in log
+    """Return whether the log shows that the machine, and not its bastion, has refused the keys."""
+    return bool(_REFUSED.search(log)) and not _NO_TUNNEL.search(log)
 
 
 def _refusal_fix(keys: Sequence[Key]) -> str:

@@ -1,5 +1,6 @@
 """The choice of a private key, with the real `ssh` and `ssh-agent` and an SSH server."""
 
+import contextlib
 import dataclasses
 import os
 import subprocess
@@ -123,6 +124,28 @@ def test_refused_keys_are_reported(
     port = server.port
     assert problem == f"root@{HOST} port {port} refuses every key: {first}, {second}"
     assert "ssh-copy-id" in fix
+
+
+@pytest.mark.parametrize("is_at_bastion", [False, True])
+@pytest.mark.parametrize("reason", ["", "Too many authentication failures"])
+def test_only_the_refusal_of_the_machine_counts_and_not_that_of_its_bastion(
+    access, server, make_key, tmp_path, is_at_bastion, reason
+):
+    first, _ = make_key(".ssh/id_ed25519"), make_key(".ssh/id_ecdsa", "ecdsa")
+    gate_key = make_key("gate-key")
+    with contextlib.closing(Server(tmp_path / "gate", make_key("gate-host"))) as gate:
+        gate.accept(make_key("another") if is_at_bastion else gate_key)
+        server.accept(gate_key)
+        (access.home / ".ssh" / "config").write_text(
+            f"Host gate\n  HostName {HOST}\n  Port {gate.port}\n  IdentityFile {gate_key}\n"
+            f"Host {HOST}\n  ProxyJump gate\n"
+        )
+        (gate if is_at_bastion else server).disconnects_with = reason
+        if is_at_bastion:
+            assert access.login(HOST).private_key == first.read_text()
+        else:
+            with pytest.raises(LoginError, match="refuses every key"):
+                access.login(HOST)
 
 
 def test_the_first_key_is_used_for_an_unreachable_machine(

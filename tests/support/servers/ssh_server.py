@@ -42,6 +42,8 @@ class Server:
         self.port = 0
         self.run = lambda process: process.exit(0)
         """Stands for every command."""
+        self.disconnects_with = ""
+        """If set, the reason with which every login ends."""
         self._loop = asyncio.new_event_loop()
         self._ready = threading.Event()
         self._thread = threading.Thread(target=self._run, args=[host_key])
@@ -70,13 +72,15 @@ class Server:
 
     def _connected(self) -> asyncssh.SSHServer:
         self.connections += 1
-        authorized = str(self._authorized)
+        authorized, reason = str(self._authorized), self.disconnects_with
 
         class Authenticator(asyncssh.SSHServer):
             def connection_made(self, conn: asyncssh.SSHServerConnection) -> None:
                 self._conn = conn
 
             def begin_auth(self, username: str) -> bool:
+                if reason:
+                    self._conn.disconnect(asyncssh.DISC_PROTOCOL_ERROR, reason)
                 self._conn.set_authorized_keys(authorized)
                 return True
 
