@@ -2,6 +2,7 @@
 
 import json
 import os
+import pwd
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any
@@ -59,10 +60,21 @@ def has_stack(stack: str) -> bool:
 def backend_url() -> str:
     """Return the backend that Pulumi would use here; empty if none is set."""
     url = os.environ.get("PULUMI_BACKEND_URL") or (settings().get("backend") or {}).get("url")
-    home = Path(os.environ.get("PULUMI_HOME") or "~/.pulumi").expanduser()
-    with ignoring(OSError, ValueError):
-        url = url or json.loads((home / "credentials.json").read_text()).get("current")
-    return str(url or "")
+    return str(url or read_login_backend())
+
+
+def read_login_backend() -> str:
+    """Return the backend of `pulumi login`, or an empty string.
+
+    Read the credentials file, because `pulumi whoami` would begin a login if there is none.
+    """
+    try:
+        # Pulumi takes the home directory from /etc/passwd, not from HOME.
+        home = Path(os.environ.get("PULUMI_HOME") or f"{pwd.getpwuid(os.getuid()).pw_dir}/.pulumi")
+        return str(json.loads((home / "credentials.json").read_bytes())["current"])
+    except (OSError, ValueError, KeyError, TypeError):
+        log_ignored()
+        return ""
 
 
 def is_cloud(url: str) -> bool:

@@ -5,7 +5,6 @@ The backend is recorded in Pulumi.yaml, where it overrides `pulumi login` for th
 
 import json
 import os
-import pwd
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -14,7 +13,6 @@ from typing import Any
 
 from etcd_component.cli import project, terminal
 from etcd_component.cli.prompts import dialog
-from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 
@@ -123,7 +121,7 @@ def _has_own_stack(
 
 
 def _ask_for_backend() -> str:
-    current = _backend_from_environment() or _backend_from_login()
+    current = _backend_from_environment() or project.read_login_backend()
     # A URL with a password must be neither shown nor recorded, so keep using it without asking.
     if _PASSWORD.search(current) or (current and not dialog.has_person()):
         return current
@@ -151,17 +149,3 @@ def _url(place: str) -> str:
 
 def _backend_from_environment() -> str:
     return os.environ.get(_VARIABLE, "")
-
-
-def _backend_from_login() -> str:
-    """Return the backend of `pulumi login`, or an empty string.
-
-    Read the credentials file, because `pulumi whoami` would begin a login if there is none.
-    """
-    try:
-        # Pulumi takes the home directory from /etc/passwd, not from HOME.
-        home = Path(os.environ.get("PULUMI_HOME") or f"{pwd.getpwuid(os.getuid()).pw_dir}/.pulumi")
-        return str(json.loads((home / "credentials.json").read_bytes())["current"])
-    except (OSError, ValueError, KeyError, TypeError):
-        log_ignored()
-        return ""
