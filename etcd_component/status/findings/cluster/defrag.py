@@ -19,8 +19,8 @@ DEFRAG_TIMER = FindingType(
 DEFRAG_FAILED = FindingType(
     "defrag-failed",
     Section.DATABASE,
-    "The timer [leaves work undone](../operations/defrag.md); the message says why. For the first"
-    " 15 runs it is a note.",
+    "The timer [leaves work undone](../operations/defrag.md); the message says why. It is a"
+    " note until 15 runs have failed.",
     traits=Trait.SYMPTOM,
 )
 
