@@ -171,10 +171,10 @@ def search(typed: str, index: SearchIndex) -> list[Hit]:
 
 
 def definitions(name: str) -> list[tuple[Page, str]]:
-    """Return the reference's rows for a parameter, output or finding, as Markdown tables."""
+    """Return the rows that define a parameter, field, output or finding, as Markdown tables."""
     found = []
     for page in pages.by_path().values():
-        if page.part == "reference":
+        if page.is_searched:
             for head, body in re.findall(r"(?m)^(\|.*\n\|.*\n)((?:\|.*\n)+)", page.text):
                 if rows := re.findall(rf"(?m)^\| `{re.escape(name)}` \|.*\n", body):
                     found.append((page, head + "".join(rows)))

@@ -44,6 +44,11 @@ def test_each_parameter_and_key_of_a_finding_is_found(page, sections):
         assert any(name in hit.place.text for hit in search(name, sections)), name
 
 
+@pytest.mark.parametrize("name", ["keys", "endpoints", "etcdctl_env"])
+def test_a_field_has_its_row_also_outside_the_reference(name):
+    assert "copy-files" in [page.topic for page, _ in definitions(name)]
+
+
 def test_each_excerpt_is_whole_sentences_of_its_section(sections):
     excerpts = [(e, each.excerpt) for e in sections.entries for each in e.body if each.excerpt]
     assert len(excerpts) > 1000

@@ -139,6 +139,11 @@ ANSWERS = {
     "split-brain/end-the-split-brain": ["two leaders at the same time"],
     "state/locks": ["stack is locked"],
     "state/run-updates-in-a-ci-pipeline": ["run it from github actions"],
+    "troubleshooting/a-client-cannot-connect": [
+        "cannot connect to etcd",
+        "unable to connect to the cluster",
+        "my application can't connect",
+    ],
     "troubleshooting/a-member-does-not-start": [
         "member has already been bootstrapped",
         "freepages: failed to get all reachable pages",
