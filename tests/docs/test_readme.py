@@ -137,11 +137,11 @@ def test_the_first_screen_has_the_stack_three_and_then_the_two_commands(context)
     assert commands == "make up\nmake test\n"
 
 
-def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
+def test_the_figures_of_the_readme_are_those_of_one_benchmark() -> None:
     figures = re.findall(
         r"[\d.]+ (?:m?s|times)\b", README.partition("## Figures")[2].split("##")[0]
     )
-    table = "".join((ROOT / "docs/reference/benchmarks.md").read_text().split("```")[1::2])
+    _, table, _ = topics.find("benchmarks/the-life-of-a-cluster").text.split("```")
 
     def median(row, below=""):
         found = re.search(rf"(?s){below}.*?{row}  +([\d.]+) (?:\(\S+\) )?(\w+)", table)
@@ -150,9 +150,7 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
     assert figures == [
         median("create"),
         median("create / plain ssh"),
-        median("without Patroni"),
-        median("under Patroni, without `hosts`"),
-        median("with six servers in `hosts`"),
+        median("an update without a change"),
         median("one setting changed"),
         median("longest gap between writes", below="one setting changed"),
         median("minor upgrade, 3.6 to 3.7"),

@@ -20,7 +20,7 @@ def test_the_sizes_are_those_of_a_real_state_with_todays_launcher():
     whole = json.dumps(state)
     steps = sum("delete" in each["inputs"] for each in steps_of(state).values())
     rest = len(whole.replace(script, ""))
-    text = topics.find("openssh/size-of-the-state").text
+    text = topics.find("benchmarks/the-script-in-the-state").text
     figures = [*map(float, re.findall(r"([\d.]+)\s(?:KiB|steps|MiB)", text))]
     measured = len(script) / 2**10, steps, (len(whole) - rest) / 2**20
     assert figures == pytest.approx(measured, rel=0.05, abs=0.1)
