@@ -3,13 +3,12 @@
 from pathlib import Path
 
 from dev.reference.faults_page import FAULTS, affected
-from etcd_component.advice.clients import FIXED_PATRONI
 from etcd_component.etcd_api import minors, versions
 
 
-def test_the_steps_name_the_releases_of_patroni_that_work():
+def test_the_steps_link_to_the_releases_of_patroni_that_work():
     page = (Path(__file__).parents[2] / "docs/operations/versions.md").read_text()
-    assert FIXED_PATRONI in " ".join(page.split())
+    assert "(../clients/patroni.md#supported-versions-of-patroni)" in page
 
 
 def test_the_table_of_faults_names_only_supported_releases_that_have_them():
