@@ -13,7 +13,7 @@ from etcd_component.ssh.errors import USE_OPENSSH, InspectionError, LoginError
 _SECONDS = 6
 _ACCEPTED = "debug1: Server accepts key: "
 _REFUSED = re.compile(r"Permission denied \(|Too many authentication failures")
-_NO_TUNNEL = re.compile(r"_exchange_identification|Connection closed by UNKNOWN port")
+_NO_TUNNEL = re.compile(r"(?m)^(\w+_exchange_identification|Connection closed by UNKNOWN port)")
 """What `ssh` logs after the bastion has refused the login, so that the machine was not reached."""
 
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.ssh import LoginError, LoginSettings
+from etcd_component.ssh.credentials import trial
 from tests.support.servers.ssh_server import Server
 
 pytestmark = pytest.mark.usefixtures("patient_logins")
@@ -146,6 +147,14 @@ def test_only_the_refusal_of_the_machine_counts_and_not_that_of_its_bastion(
         else:
             with pytest.raises(LoginError, match="refuses every key"):
                 access.login(HOST)
+
+
+def test_a_line_before_the_servers_version_hides_no_refusal():
+    log = (
+        "debug1: kex_exchange_identification: banner line 0: Welcome\r\n"
+        "root@db-1: Permission denied (publickey).\r\n"
+    )
+    assert trial._is_refusal(log)
 
 
 def test_the_first_key_is_used_for_an_unreachable_machine(
