@@ -16,7 +16,7 @@ from dev.driver.run import SECONDS, Outcome, Run
 from dev.driver.stack import Project
 from dev.lab import Lab, monitor
 from dev.lab.naming import FIRST_NUMBER
-from dev.nodes.inspection import Process, process
+from dev.nodes.inspection import Process, process, shell
 from dev.walk import clients, damage, faults, machine
 from dev.walk.authority import OwnAuthority
 from dev.walk.clients import Clients
@@ -26,6 +26,7 @@ from dev.walk.model import GUEST, MONITOR, SERVERS, WRITER, Cluster
 from dev.walk.operations.base import Damage
 from dev.walk.postgres import acts, database
 from dev.walk.postgres.on_call import OnCall
+from dev.walk.postgres.voters import Voter
 
 _DISCOVERY = 2 * 330
 """Seconds for which an update may wait until Patroni knows other members."""
@@ -175,6 +176,16 @@ class Site:
     def processes(self, cluster: Cluster) -> list[Process]:
         """The running etcd of each member."""
         return [process(self.lab, damage.number_of(host.node)) for host in cluster.members.values()]
+
+    def read_voters(self, cluster: Cluster) -> list[Voter]:
+        """Return the voters of a healthy cluster, the oldest first."""
+        members, voters = self.etcdctl.members(), []
+        for seq, host in sorted(cluster.voters.items()):
+            number = damage.number_of(host.node)
+            uptime = shell(self.lab, number, f"ps -o etimes= -p {process(self.lab, number).pid}")
+            member_id = members[cluster.name(seq)]["ID"]
+            voters.append(Voter(self.addresses[host.node], member_id, float(uptime)))
+        return voters
 
     def credentials(self) -> dict[str, Any]:
         """The outputs with the CA, the administrator's certificate and all passwords."""

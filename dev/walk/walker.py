@@ -113,8 +113,7 @@ class Walker:
         self.tally.steps += 1
         advised = self.tally.advised
         if on_call := self.site.on_call:
-            voters = sorted(self.cluster.voters.items())
-            on_call.database.voters = [self.site.addresses[host.node] for _, host in voters]
+            on_call.database.voters.note(self.site.read_voters(self.cluster))
             for kind in step.acts:
                 on_call.act(kind)
         try:

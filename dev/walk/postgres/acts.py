@@ -35,11 +35,15 @@ def _silence(database: Database, role: int) -> bool:
 
 
 def _close_firewall(database: Database, role: int, admitted: slice) -> bool:
-    """Leave a server only some voters. It still reaches a voter, so this excuses nothing."""
-    voters = database.voters[admitted]
-    if voters:
+    """Leave a server only some voters, if Patroni knows one of them. This excuses nothing.
+
+    Otherwise the firewall itself would cut Patroni off, whatever the update does.
+    """
+    voters = database.voters.addresses[admitted]
+    leaves_a_way = any(map(database.voters.is_known, voters))
+    if leaves_a_way:
         database.firewall.admit_only(database.servers()[role], voters)
-    return bool(voters)
+    return leaves_a_way
 
 
 def _switch_over(database: Database) -> bool:

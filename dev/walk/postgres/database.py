@@ -16,6 +16,7 @@ from dev.waiting import TimedOut
 from dev.walk.machine import KEEP_JOURNAL, SERVER_NUMBERS
 from dev.walk.postgres.firewall import Firewall
 from dev.walk.postgres.history import History, Primary
+from dev.walk.postgres.voters import Voters
 
 _RECOVERY = 3 * FAILOVER_SECONDS
 """Seconds for a failover, and for the rewind of the former primary."""
@@ -48,8 +49,8 @@ class Database:
         self.silent: set[int] = set()
         """The servers that this machine does not reach."""
         self.firewall = Firewall(pair.lab)
-        self.voters: list[str] = []
-        """The addresses of etcd's voters at the start of the step, the oldest first."""
+        self.voters = Voters()
+        """etcd's voters at the start of the step, the oldest first."""
         pair.run_on_both("systemctl -q enable patroni")
         self._last_primaries: list[Primary] = []
         self.await_recovery()

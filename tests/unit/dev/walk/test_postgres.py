@@ -22,6 +22,7 @@ from dev.walk.postgres.firewall import Firewall
 from dev.walk.postgres.history import History, Primary
 from dev.walk.postgres.messages import UNCHECKED_LOGIN
 from dev.walk.postgres.on_call import OnCall
+from dev.walk.postgres.voters import DISCOVERY_SECONDS, Voter, Voters
 from dev.walk.site import Site
 from dev.walk.steps import Walk
 from etcd_component.plan.delivery.reachability_problems import advise_on_failures
@@ -33,6 +34,7 @@ AGAIN = replace(FIRST, timeline=2, started="10:05")
 WARNING = "    warning: cluster etcd: Patroni demotes its primary in scope main"
 NAMING = Naming("walk", "10.10.9")
 *VOTERS, SPARE = map(NAMING.address, (10, 11, 12, 13))
+FOUNDERS = [Voter(address, member_id, 0) for member_id, address in enumerate(VOTERS)]
 CAUSE = "the primary of main on 10.10.9.21 reaches only etcd-1"
 
 
@@ -43,7 +45,8 @@ class DatabaseInMemory(Database):
         self.is_paused, self.is_overwritten, self.silent = False, False, set()
         self.pair.lab.naming = NAMING
         self.pair.lab.nodes.return_value = [SimpleNamespace(number=e) for e in (10, 11, 12, 13, 21)]
-        self.firewall, self.voters = Firewall(self.pair.lab), VOTERS
+        self.firewall, self.voters = Firewall(self.pair.lab), Voters()
+        self.voters.note(FOUNDERS)
         self.files = [["old"] * 2, ["new"] * 2]
         self.history, self.rows = History(self.primaries, print), Rows(self.pair)
         self.rows.stop()
@@ -268,10 +271,25 @@ def test_a_firewall_also_closes_future_members_for_one_step(on_call, rules, kind
 
 
 def test_a_firewall_never_closes_the_only_voter(on_call, rules):
-    on_call.database.voters = VOTERS[:1]
+    on_call.database.voters.note(FOUNDERS[:1])
     on_call.act("primary reaches all voters but the oldest")
     assert not rules
     assert not on_call.acts
+
+
+@pytest.mark.parametrize(
+    ("newest", "is_known"),
+    [
+        pytest.param(Voter(SPARE, 9, 20), False, id="joined"),
+        pytest.param(Voter(SPARE, 9, DISCOVERY_SECONDS), True, id="joined long ago"),
+        pytest.param(Voter(VOTERS[2], 9, 20), False, id="rejoined"),
+        pytest.param(Voter(VOTERS[2], 2, 20), True, id="restarted"),
+    ],
+)
+def test_a_firewall_leaves_patroni_a_voter_that_it_knows(on_call, rules, newest, is_known):
+    on_call.database.voters.note([*FOUNDERS[:2], newest])
+    on_call.act("primary reaches only the newest voter")
+    assert bool(rules) is is_known
 
 
 def test_a_firewall_stays_until_a_primary_that_is_cut_off_has_been_demoted(on_call, rules):
