@@ -387,7 +387,8 @@ class Lab:
         with ThreadPoolExecutor(max_workers=4) as pool:
             list(pool.map(lambda number: node.boot(naming, number, self.layers(number)), down))
         keys.write_known_hosts(naming)
-        isolated = {cut.address for cut in firewall.cuts(naming) if cut.other == ANYWHERE}
+        from_here = {ANYWHERE, naming.gateway}
+        isolated = {cut.address for cut in firewall.cuts(naming) if cut.other in from_here}
         for number in numbers:
             if naming.address(number) in isolated:
                 self.say(f"node{number}: cut off, not waiting for its sshd")

@@ -128,6 +128,16 @@ def test_a_node_cut_from_this_machine_is_reachable_from_its_peers(lab: Lab, ssh:
     assert ssh("root", lab.naming.address(FIRST), "true").returncode == 0
 
 
+@pytest.mark.parametrize("is_only_from_here", [False, True])
+def test_a_node_that_this_machine_cannot_reach_boots_all_the_same(lab: Lab, is_only_from_here):
+    lab.cut(FIRST, host=is_only_from_here)
+    lab.kill(FIRST)
+    lab.start(FIRST)
+    lab.heal(FIRST)
+    node.wait_for_ssh(lab.naming, FIRST)
+    assert [each.running for each in lab.nodes()] == [True, True]
+
+
 @pytest.mark.core
 def test_a_killed_node_restarts_with_its_disk(lab: Lab, ssh: Ssh) -> None:
     before = node.init(lab.naming, SECOND)
