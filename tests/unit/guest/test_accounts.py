@@ -1,5 +1,6 @@
 """Root reads and writes for a program only what that program's user could."""
 
+import io
 import os
 from pathlib import Path
 from types import SimpleNamespace
@@ -8,7 +9,8 @@ import pytest
 
 from etcd_component.guest.files import file_set, safe_files
 from etcd_component.guest.patroni import reloading
-from etcd_component.guest.programs import configuration
+from etcd_component.guest.programs import configuration, etcd_login
+from etcd_component.guest.programs.access import ConnectionSettings
 from etcd_component.guest.programs.installations import PATRONI, Installation
 from etcd_component.guest.system import accounts
 from etcd_component.shared.io.output import Refusal
@@ -41,6 +43,20 @@ def test_patronis_configuration_and_log_are_read_as_its_user(public_server):
     assert reloading._read_new_log_lines(SimpleNamespace(account=user), file, 0) == ""
     with pytest.raises(Refusal, match=f"{OTHER_USER} cannot read {file}"):
         configuration.read(Installation(PATRONI, user, config=file))
+
+
+@pytest.mark.root
+def test_ports_are_tried_as_the_programs_user_because_a_firewall_may_match_it(monkeypatch):
+    users = []
+
+    def dial(*_):
+        users.append(os.geteuid())
+        return io.BytesIO()
+
+    monkeypatch.setattr(etcd_login, "dial", dial)
+    access = ConnectionSettings(("http://127.0.0.1:2379",))
+    assert etcd_login.try_endpoints(accounts.find(OTHER_USER), access) == {access.urls[0]: None}
+    assert users == [OTHER_USER]
 
 
 @pytest.mark.root
