@@ -9,6 +9,7 @@ import pytest
 from etcd_component.observe.clients import stored_logins as observer
 from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.delivery.reachability import find_guarded_removal
+from etcd_component.plan.delivery.tokens import stopping_voters
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.types import UnfinishedDestroy
 from etcd_component.resources.review import observation
@@ -117,6 +118,30 @@ def test_a_change_of_another_voter_is_harmless(world):
     world.closed[PRIMARY] = {2, 3}
     for make, run, _ in (EDITS[name] for name in ("removal", "new address", "--replace")):
         assert not review(make(), **run)
+
+
+def test_a_new_address_that_this_run_leaves_out_is_harmless(world):
+    stack = EDITS["new address"][0](**RESTART)
+    assert not review(stack, targets=("**::etcd-1-*",))
+
+
+def with_third_plan(stack, **fields):
+    members = stack.clusters[0].members
+    return with_plan(stack, members={**members, "etcd-3": replace(members["etcd-3"], **fields)})
+
+
+def test_the_restart_of_one_voter_is_not_called_a_new_address(world):
+    assert review(with_third_plan(edit(), restarts=True)) == [Code(STOPS, change="restart")]
+
+
+def test_a_voter_stops_also_without_new_files():
+    def stopping(stack):
+        return stopping_voters(stack, *stack.clusters, ())
+
+    assert stopping(edit()) == []
+    assert stopping(with_third_plan(edit(), repeats_rollout=True)) == ["etcd-3"]
+    assert stopping(in_run(with_third_member(), **REPLACE_THIRD)) == ["etcd-3"]
+    assert "etcd-3" in stopping(with_third_plan(EDITS["new address"][0](), restarts=False))
 
 
 def test_a_voter_that_is_down_is_not_taken_for_a_firewall(world):

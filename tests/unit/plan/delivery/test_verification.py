@@ -78,6 +78,12 @@ def test_patroni_is_restarted_only_after_its_files_were_seen_to_work():
     assert advice(problem="add `name`").endswith("needs a restart, but first: add `name`")
 
 
+def test_patronis_files_are_tried_as_the_owner_that_the_client_names():
+    client = replace(HOSTED, delivery=replace(HOSTED.delivery, owner="patroni"))
+    (obstacle,) = found_on(running(needs_restart=True), served(), client=client)
+    assert "runuser -u patroni" in str(obstacle)
+
+
 def test_only_the_successor_in_question_counts():
     assert not reasons(running(settings=replace(GOOD, differs=(ENDPOINTS,))))
     assert not reasons(running(settings=OLD, has_loaded_login=False), of=Successor.CERTIFICATE)
@@ -219,6 +225,7 @@ def test_files_without_a_program_must_be_current():
 def test_a_stopped_patroni_needs_no_restart_and_no_proof_of_its_login():
     untried = replace(GOOD, login_works=False)
     assert not reasons(running(settings=untried, is_running=False, needs_restart=True), ALONE)
+    assert not reasons(running(is_running=False, needs_restart=True, problem="anchors"), ALONE)
 
 
 UNTRIED, STALE = replace(GOOD, login_works=False), running(needs_restart=True, unit="a.service")

@@ -210,6 +210,7 @@ def test_a_second_client_without_recorded_files_does_not_hide_the_first(world):
         ({"name": "other"}, {}, "). wrong password"),
         ({"config": "/etc/p.yml"}, {}, "). Correct /etc/p.yml"),
         ({"needs_restart": True}, {}, "only if `timeout 30 runuser -u postgres -- patronictl"),
+        ({"needs_restart": True, "is_running": False}, {}, "). Correct its configuration"),
         ({"needs_restart": True, "problem": "set `config`"}, {"error": "full"}, "). set `config`"),
     ],
 )
