@@ -119,6 +119,8 @@ class Update(FirewalledWorld):
 
 @pytest.fixture
 def update(monkeypatch):
+    # Build the states before any patch, or the messages of their creation would be recorded too.
+    state(1, 2, 3), state(1, 2, 3, 4)
     return Update(monkeypatch)
 
 
