@@ -4,6 +4,7 @@ import hashlib
 import os
 import subprocess
 
+import pulumi
 import pytest
 
 from etcd_component.model.login import Login
@@ -62,3 +63,16 @@ def test_old_links_into_deleted_checkouts_are_removed(sources, own):
         os.utime(link, (0, 0), follow_symlinks=False)
     sharing._remove_leftovers()
     assert [link.readlink() for link in own.iterdir()] == [sources[0]]
+
+
+def test_something_else_in_the_place_of_a_link_gets_advice_that_works(own, tmp_path, monkeypatch):
+    monkeypatch.setattr(local_files, "sha256", lambda _: NAME)
+    monkeypatch.setattr(local_files.sdk, "is_mocked", lambda: False)
+    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
+    (source := tmp_path / "agent").write_bytes(CONTENT)
+    (own / NAME).mkdir()
+    with pytest.raises(pulumi.RunError, match=f"cannot write {own / NAME} .*Fix: remove it"):
+        local_files.offer_file(str(source))
+    (own / NAME).rmdir()
+    local_files.offer_file(str(source))
+    assert upload(tmp_path) == CONTENT
