@@ -35,15 +35,15 @@ def _silence(database: Database, role: int) -> bool:
 
 
 def _close_firewall(database: Database, role: int, admitted: slice) -> bool:
-    """Leave a server only some voters, if Patroni knows one of them. This excuses nothing.
+    """Leave a server only some voters, once Patroni knows one of them. This excuses nothing.
 
-    Otherwise the firewall itself would cut Patroni off, whatever the update does.
+    Any earlier, the firewall itself could cut Patroni off, whatever the update does.
     """
     voters = database.voters.addresses[admitted]
-    leaves_a_way = any(map(database.voters.is_known, voters))
-    if leaves_a_way:
+    if voters:
+        database.voters.await_discovery(voters)
         database.firewall.admit_only(database.servers()[role], voters)
-    return leaves_a_way
+    return bool(voters)
 
 
 def _switch_over(database: Database) -> bool:

@@ -1,10 +1,10 @@
-"""The voters of etcd, and which of them Patroni is sure to know."""
+"""The voters of etcd, and from when Patroni is sure to know each."""
 
 from __future__ import annotations
 
 import math
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 DISCOVERY_SECONDS = 300 + 3 * 2
@@ -42,7 +42,7 @@ class Voters:
             key = voter.address, voter.member_id
             self._since[key] = noted.get(key, now - voter.uptime) if noted else -math.inf
 
-    def is_known(self, address: str) -> bool:
-        """Return whether every Patroni has had the time to learn of the voter at this address."""
-        latest = time.monotonic() - DISCOVERY_SECONDS
-        return any(each == address and since <= latest for (each, _), since in self._since.items())
+    def await_discovery(self, addresses: Collection[str]) -> None:
+        """Wait until every Patroni has had the time to learn of one of these voters."""
+        first = min(since for (address, _), since in self._since.items() if address in addresses)
+        time.sleep(max(first + DISCOVERY_SECONDS - time.monotonic(), 0))

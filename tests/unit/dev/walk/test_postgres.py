@@ -278,18 +278,24 @@ def test_a_firewall_never_closes_the_only_voter(on_call, rules):
 
 
 @pytest.mark.parametrize(
-    ("newest", "is_known"),
+    ("newest", "seconds"),
     [
-        pytest.param(Voter(SPARE, 9, 20), False, id="joined"),
-        pytest.param(Voter(SPARE, 9, DISCOVERY_SECONDS), True, id="joined long ago"),
-        pytest.param(Voter(VOTERS[2], 9, 20), False, id="rejoined"),
-        pytest.param(Voter(VOTERS[2], 2, 20), True, id="restarted"),
+        pytest.param(Voter(SPARE, 9, 20), DISCOVERY_SECONDS - 20, id="joined"),
+        pytest.param(Voter(SPARE, 9, DISCOVERY_SECONDS), 0, id="joined long ago"),
+        pytest.param(Voter(VOTERS[2], 9, 20), DISCOVERY_SECONDS - 20, id="rejoined"),
+        pytest.param(Voter(VOTERS[2], 2, 20), 0, id="restarted"),
     ],
 )
-def test_a_firewall_leaves_patroni_a_voter_that_it_knows(on_call, rules, newest, is_known):
+def test_a_firewall_waits_until_patroni_knows_a_voter_that_it_admits(
+    on_call, rules, monkeypatch, newest, seconds
+):
+    waits = []
+    clock = SimpleNamespace(monotonic=lambda: 0, sleep=lambda each: waits.append((each, {*rules})))
+    monkeypatch.setattr("dev.walk.postgres.voters.time", clock)
     on_call.database.voters.note([*FOUNDERS[:2], newest])
     on_call.act("primary reaches only the newest voter")
-    assert bool(rules) is is_known
+    assert waits == [(seconds, set())]
+    assert rules
 
 
 def test_a_firewall_stays_until_a_primary_that_is_cut_off_has_been_demoted(on_call, rules):
