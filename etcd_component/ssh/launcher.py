@@ -179,6 +179,19 @@ def require_own_directory(log: str = "") -> None:
 
 @contextlib.contextmanager
 def using_own_directory() -> Iterator[None]:
-    """Raise WorkstationError in place of an OSError that the launcher's directory has caused."""
-    with local_failures.translate_errors(own_directory()):
-        yield
+    """Raise WorkstationError in place of an OSError that the launcher's directory has caused.
+
+    That includes an error about an entry of the directory. The launcher can create each one again.
+    """
+    directory = own_directory()
+    try:
+        with local_failures.translate_errors(directory):
+            yield
+    except OSError as error:
+        path = Path(error.filename2 or error.filename or directory)
+        if path.parent != directory or not os.path.lexists(path):
+            raise
+        raise WorkstationError(
+            f"this machine cannot write {path} ({error.strerror}). Fix: remove it."
+            " Then repeat the command"
+        ) from None

@@ -5,10 +5,8 @@ only a stub, a short script that runs the launcher from a file. Steps refer to f
 by path, so the files are put into the launcher's directory.
 """
 
-import contextlib
 import hashlib
 import secrets
-from collections.abc import Iterator
 from pathlib import Path
 
 import pulumi
@@ -44,7 +42,7 @@ def offer_file(source: str) -> str:
     """
     name = sha256(source)
     if not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
-        with _writing_own_files():
+        with sdk.as_run_error(), launcher.using_own_directory():
             link(source, name)
     return name
 
@@ -57,27 +55,12 @@ def offer_launcher(step: str, *scripts: str) -> None:
     """
 
     def install() -> None:
-        with _writing_own_files():
+        with sdk.as_run_error(), launcher.using_own_directory():
             for script in scripts:
                 launcher_stub.install_launcher(script)
 
     if not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
         interceptor.before_request(step, install)
-
-
-@contextlib.contextmanager
-def _writing_own_files() -> Iterator[None]:
-    """Turn each failure to write into the launcher's directory into a RunError."""
-    try:
-        with sdk.as_run_error(), launcher.using_own_directory():
-            yield
-    except OSError as error:
-        # The directory is writable, so something else is in the place of the file.
-        path = error.filename2 or error.filename or launcher.own_directory()
-        raise display.run_error(
-            f"this machine cannot write {path} ({error.strerror}). Fix: remove it."
-            " Then repeat the command"
-        ) from None
 
 
 def link(source: str, name: str) -> None:

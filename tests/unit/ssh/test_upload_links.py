@@ -1,5 +1,6 @@
 """Runs in several checkouts share the launcher's directory, and each uploads the right file."""
 
+import errno
 import hashlib
 import os
 import subprocess
@@ -11,6 +12,7 @@ from etcd_component.model.login import Login
 from etcd_component.resources.engine import local_files
 from etcd_component.ssh import launcher
 from etcd_component.ssh.connections import sharing
+from etcd_component.ssh.errors import WorkstationError
 
 CONTENT = b"the agent"
 NAME = hashlib.sha256(CONTENT).hexdigest()
@@ -76,3 +78,23 @@ def test_something_else_in_the_place_of_a_link_gets_advice_that_works(own, tmp_p
     (own / NAME).rmdir()
     local_files.offer_file(str(source))
     assert upload(tmp_path) == CONTENT
+
+
+def test_something_else_in_the_place_of_a_lock_file_gets_advice_that_works(own):
+    login = Login("db1", 22, "root")
+    sharing.drop(login)
+    (lock,) = own.glob("*.lock")
+    lock.unlink()
+    lock.mkdir()
+    with pytest.raises(WorkstationError, match=f"cannot write {lock} .*Fix: remove it"):
+        sharing.identity(login)
+    lock.rmdir()
+    assert sharing.identity(login) is None
+
+
+@pytest.mark.parametrize("file", ["elsewhere", "own/missing", None])
+def test_only_an_entry_of_the_launchers_directory_is_to_be_removed(own, tmp_path, file):
+    (tmp_path / "elsewhere").touch()
+    path = file and tmp_path / file.replace("own", own.name)
+    with pytest.raises(PermissionError), launcher.using_own_directory():
+        raise PermissionError(errno.EACCES, "Permission denied", path)
