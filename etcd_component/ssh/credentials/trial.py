@@ -8,11 +8,11 @@ from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import Login, host_and_port
 from etcd_component.ssh import client
 from etcd_component.ssh.credentials.keys import Key
+from etcd_component.ssh.diagnosis import failures
 from etcd_component.ssh.errors import USE_OPENSSH, InspectionError, LoginError
 
 _SECONDS = 6
 _ACCEPTED = "debug1: Server accepts key: "
-_REFUSED = re.compile(r"Permission denied \(|Too many authentication failures")
 _NO_TUNNEL = re.compile(r"(?m)^(\w+_exchange_identification|Connection closed by UNKNOWN port)")
 """What `ssh` logs after the bastion has refused the login, so that the machine was not reached."""
 
@@ -77,7 +77,7 @@ def _find_accepted_key(login: Login) -> Login | None:
 
 def _is_refusal(log: str) -> bool:
     """Return whether the log shows that the machine, and not its bastion, has refused the keys."""
-    return bool(_REFUSED.search(log)) and not _NO_TUNNEL.search(log)
+    return failures.is_denial(log) and not _NO_TUNNEL.search(log)
 
 
 def _refusal_fix(keys: Sequence[Key]) -> str:
