@@ -10,6 +10,9 @@ from typing import Any
 from etcd_component.guest.files import yaml_load
 from etcd_component.shared.io.output import Refusal
 
+CITUS = ("PATRONI_CITUS_GROUP", "PATRONI_CITUS_DATABASE")
+"""The variables that put a Patroni into a Citus group, and so change the prefix of its keys."""
+
 _UNLESS_EMPTY = re.compile(
     "name|namespace|scope|log_dir|postgresql_(data|config)_dir"
     "|raft_(data_dir|self_addr|partner_addrs|password|bind_addr)"

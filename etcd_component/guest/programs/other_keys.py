@@ -5,11 +5,10 @@ from __future__ import annotations
 import json
 
 from etcd_component.guest.patroni import patroni_defects
+from etcd_component.guest.patroni.patroni_variables import CITUS
 from etcd_component.guest.programs import configuration
 from etcd_component.guest.programs.configuration import ProgramConfiguration
 from etcd_component.guest.vip_manager.vip_settings import TRIGGER
-
-_CITUS = ("PATRONI_CITUS_GROUP", "PATRONI_CITUS_DATABASE")
 
 
 def describe(found: ProgramConfiguration, keys: str) -> str:
@@ -46,7 +45,7 @@ def describe_next_start(found: ProgramConfiguration, restarted: ProgramConfigura
 
 def _describe_citus_change(found: ProgramConfiguration, restarted: ProgramConfiguration) -> str:
     """Name the variables that a restart would add, change or drop, and that set the Citus group."""
-    names = [name for name in _CITUS if found.layers.get(name) != restarted.layers.get(name)]
+    names = [name for name in CITUS if found.layers.get(name) != restarted.layers.get(name)]
     changed = " and ".join(f"`{name}`" for name in names) or "its Citus group"
     return f"{found.installation.unit_name} now differs in {changed}"
 

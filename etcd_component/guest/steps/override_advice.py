@@ -12,17 +12,13 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from etcd_component.advice.database_servers import AFTER_LEADER, PatroniCommands
+from etcd_component.guest.patroni.patroni_variables import CITUS
 from etcd_component.guest.programs.configuration import ProgramConfiguration
 
 _WORKING_VALUES = (
     "the overriding values if they still work, else those of `etcd-cluster outputs --show-secrets`"
 )
-_SCOPE_VARIABLES = (
-    "PATRONI_NAMESPACE",
-    "PATRONI_SCOPE",
-    "PATRONI_CITUS_GROUP",
-    "PATRONI_CITUS_DATABASE",
-)
+_SCOPE_VARIABLES = ("PATRONI_NAMESPACE", "PATRONI_SCOPE", *CITUS)
 
 
 def advise(found: ProgramConfiguration, overrides: Sequence[str]) -> str:
