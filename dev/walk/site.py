@@ -26,10 +26,10 @@ from dev.walk.model import GUEST, MONITOR, SERVERS, WRITER, Cluster
 from dev.walk.operations.base import Damage
 from dev.walk.postgres import acts, database
 from dev.walk.postgres.on_call import OnCall
-from dev.walk.postgres.voters import Voter
+from dev.walk.postgres.voters import DISCOVERY_SECONDS, Voter
 
-_DISCOVERY = 2 * 330
-"""Seconds for which an update may wait until Patroni knows other members."""
+_DISCOVERY = 2 * (DISCOVERY_SECONDS + 30)
+"""Seconds for two waits of an update until Patroni knows other members, each with a margin."""
 _LOGS = """journalctl -q --no-pager -o short-precise
 etcd-node status
 systemctl status etcd --no-pager

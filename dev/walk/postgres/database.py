@@ -16,7 +16,7 @@ from dev.waiting import TimedOut
 from dev.walk.machine import KEEP_JOURNAL, SERVER_NUMBERS
 from dev.walk.postgres.firewall import Firewall
 from dev.walk.postgres.history import History, Primary
-from dev.walk.postgres.voters import Voters
+from dev.walk.postgres.voters import LOOP_WAIT, Voters
 
 _RECOVERY = 3 * FAILOVER_SECONDS
 """Seconds for a failover, and for the rewind of the former primary."""
@@ -29,8 +29,8 @@ def install(lab: Lab) -> Pair:
     lab.up_with_postgres(*SERVER_NUMBERS)
     pair = Pair(lab, SERVER_NUMBERS)
     pair.run_on_both(KEEP_JOURNAL)
-    # Without the failsafe mode, no outage of etcd is hidden. Short cycles shorten each check.
-    pair.configure((DEBIAN, DEBIAN), loop_wait=2, synchronous_mode=True)
+    # Without the failsafe mode, no outage of etcd is hidden.
+    pair.configure((DEBIAN, DEBIAN), loop_wait=LOOP_WAIT, synchronous_mode=True)
     pair.run_on_both(f"printf 'namespace: /pg\\nscope: main\\n' >>{DEBIAN.file}")
     return pair
 

@@ -7,7 +7,11 @@ import time
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
-DISCOVERY_SECONDS = 300 + 3 * 2
+from dev.clients.patroni import TTL
+
+LOOP_WAIT = 2
+"""The seconds between two cycles of the walk's Patroni. Short cycles shorten each check."""
+DISCOVERY_SECONDS = 10 * TTL + 3 * LOOP_WAIT
 """Patroni fetches the member list every 10 x ttl. Three of its cycles allow for delays."""
 
 
