@@ -75,9 +75,7 @@ def _measure(site: Site, size: int, *, is_whole: bool) -> Figures:
 
 
 def _steps(site: Site, size: int, *, is_whole: bool) -> Iterator[Figures]:
-    site.forget()
-    site.fresh(size)
-    site.configure(size)
+    site.start_over(size)
     yield {"preview": site.pulumi("preview").seconds}
     # The upgrade comes first, so that all other steps have the recommended release.
     site.configure(size, etcd_version=_OLDER)
@@ -118,7 +116,5 @@ def _change_members(
 
 def _create(site: Site, size: int) -> float:
     """Create the stack with an empty state on new machines, and return the seconds."""
-    site.forget()
-    site.fresh(size)
-    site.configure(size)
+    site.start_over(size)
     return site.up().seconds

@@ -68,6 +68,12 @@ class Site:
         self.stack.pulumi("stack", "rm", "--force", "--yes")
         self.stack = self.stack.project.stack({}, name=_STACK)
 
+    def start_over(self, size: int, **changed: Any) -> None:
+        """Begin with an empty state, new machines, and the stack of that size."""
+        self.forget()
+        self.fresh(size)
+        self.configure(size, None, **changed)
+
     def use_backend(self, environment: Mapping[str, str]) -> None:
         """Begin with an empty state in the backend that these variables name."""
         self.stack.environment = dict(environment)

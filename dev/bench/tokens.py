@@ -149,9 +149,7 @@ def _login(access: Access) -> float:
 
 
 def _measure(site: Site, kind: str) -> Figures:
-    site.forget()
-    site.fresh(3)
-    site.configure(3, None, etcd_auth_token=kind)
+    site.start_over(3, etcd_auth_token=kind)
     site.prepare()
     site.settle()
     access = site.access()

@@ -56,9 +56,7 @@ def _baseline(site: Site) -> Figures:
 
 def _measure(site: Site, transport: Transport) -> Figures:
     site.transport = transport
-    site.forget()
-    site.fresh(SIZE)
-    site.configure(SIZE)
+    site.start_over(SIZE)
     create, state = site.costs_of_up("create"), site.state_kib()
     site.configure(SIZE, None, **CHANGE)
     with site.restarting(SIZE):
