@@ -81,6 +81,8 @@ _MODULES: Final = {
 
 def __getattr__(name: str) -> Any:
     """Import a name on first use, so that `etcd-cluster` starts without loading Pulumi's SDK."""
+    # The import of a subpackage asks here first, so a look into `deprecated.NAMES` would make each
+    # of them load the model.
     if name == "Mistake":
         importlib.import_module(f"{__name__}.model.deprecated").warn(name, "ConfigurationError")
         return __getattr__("ConfigurationError")
