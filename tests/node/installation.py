@@ -32,7 +32,8 @@ def preflight(members: Members, *options: str, **replaced: str) -> tuple[int, st
 
 
 def find_traces(members: Members) -> set[str]:
-    return set(members.shell(1, _FIND_TRACES).splitlines())
+    # As an argument, the script would find its own shells among the processes.
+    return set(members.shell(1, "sh", stdin=_FIND_TRACES).splitlines())
 
 
 def sections(files: dict[str, str]) -> str:
