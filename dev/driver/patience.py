@@ -23,6 +23,7 @@ _CONSTANTS = {
     "ssh.dial": ("_OFFER_SECONDS", "_SCAN_SECONDS"),
     "status.collect.members": ("SECONDS",),
     "status.collect.relay": ("_LOGIN_SECONDS",),
+    "status.collect.signs_of_life": ("_LOGIN_SECONDS",),
 }
 _PARAMETERS = (
     ("ssh.client", "prepare", "dial_seconds"),

@@ -149,8 +149,8 @@ def test_an_update_completes_after_ctrl_c_and_after_a_lost_connection(proxied, c
         assert run.read_until(lambda text: "Waiting for" in text, 60), run.text
 
     def cut_connections(_run):
-        with proxied.stopped_sshd(INNER):
-            pass
+        # The bastion keeps listening, because the explanation of the failure logs in at once.
+        shell(lab, INNER, "ss -K state established sport = :22")
 
     with Writer(client.access(), LIGHT) as writer:
         for count, disturb, message in (
@@ -161,7 +161,7 @@ def test_an_update_completes_after_ctrl_c_and_after_a_lost_connection(proxied, c
             before = processes(lab, 3)
             with (
                 printing_start_file(lab, FIRST, command=hang),
-                stack.started_action("up", "--yes", "--skip-preview") as run,
+                stack.patient.started_action("up", "--yes", "--skip-preview") as run,
             ):
                 shell(lab, FIRST, "timeout 120 cat /tmp/begun")
                 disturb(run)
