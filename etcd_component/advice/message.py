@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 
 MEMBER_DOWN = "member-down"
 """The code of every warning whose cause is that the members in its `subjects` are down."""
+DELIVERED = "delivered"
+"""The code of the summary of a delivery to the clients' servers."""
 
 
 class Rank(IntEnum):

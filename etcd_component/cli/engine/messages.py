@@ -7,7 +7,7 @@ after the update.
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.message import Message, Rank, ShownMessages
+from etcd_component.advice.message import DELIVERED, Message, Rank, ShownMessages
 from etcd_component.cli import terminal
 
 
@@ -31,7 +31,7 @@ class Messages:
     def add(self, new: Message) -> None:
         """Add a message, and print it now unless it is held for the next step or the end."""
         if new.is_summary and (self._is_preview or new.rank is Rank.NOTE):
-            self._summaries.append(new)
+            self._summaries.insert(self._find_place(new), new)
             self._shown.add(new)
             return
         self._messages.append(new)
@@ -41,6 +41,15 @@ class Messages:
         can_wait = new.is_task and (self._follows_preview or new.rank is Rank.NOTE)
         if not (self._is_preview or _outlasts_update(new) or can_wait):
             self._print_if_new(new)
+
+    def _find_place(self, summary: Message) -> int:
+        """Return the index for a summary, which is the end, except for one about members.
+
+        Only that kind has a wording for a success. It waits for the check of a removal, and a
+        delivery that runs meanwhile must not change the order of the lines.
+        """
+        codes = [each.code for each in self._summaries]
+        return codes.index(DELIVERED) if summary.afterwards and DELIVERED in codes else len(codes)
 
     def before_step(self) -> None:
         """Print the held warnings that were not shown yet.

@@ -19,7 +19,7 @@ from typing import Any, cast
 
 import pulumi
 
-from etcd_component.advice.message import Message, Rank
+from etcd_component.advice.message import DELIVERED, Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, render
 from etcd_component.model import Delivery
@@ -246,7 +246,7 @@ class Deliveries:
     def _report(self, procedure: Procedure) -> None:
         with self._warn_on_crash():
             if lines := [*closing_lines.describe_changes(procedure)]:
-                display.summary("\n".join(lines))
+                display.summary("\n".join(lines), code=DELIVERED)
             for text in closing_lines.notes(procedure):
                 display.show(Message(text, rank=Rank.MINOR))
             for task in closing_lines.next_steps(procedure, self._context.plan):

@@ -28,12 +28,14 @@ def warn(text: str) -> None:
     show(Message(text))
 
 
-def summary(text: str, rank: Rank = Rank.NOTE, *, on_success: str | None = None) -> None:
+def summary(
+    text: str, rank: Rank = Rank.NOTE, *, on_success: str | None = None, code: str = ""
+) -> None:
     """Show what an update will do or has done.
 
     `on_success` is the wording to use once the deletions have succeeded.
     """
-    show(Message(text, rank=rank, afterwards=on_success, is_summary=True))
+    show(Message(text, code=code, rank=rank, afterwards=on_success, is_summary=True))
 
 
 def progress(text: str) -> None:

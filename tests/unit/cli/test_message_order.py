@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.advice.message import MEMBER_DOWN, Message, Rank, ShownMessages
+from etcd_component.advice.message import DELIVERED, MEMBER_DOWN, Message, Rank, ShownMessages
 from etcd_component.cli.engine.messages import Messages
 from etcd_component.command_lines.message_protocol import decode, encode
 
@@ -45,6 +45,21 @@ def test_an_update_closes_with_its_open_warnings_and_the_worst_is_last(update):
 def test_a_changed_primary_comes_after_other_warnings(update):
     changed = Message("another primary", rank=Rank.URGENT, is_summary=True)
     assert update(changed, DOWN)[1] == [str(DOWN), "another primary"]
+
+
+@pytest.mark.parametrize("direction", [1, -1])
+def test_the_members_summary_precedes_that_of_a_parallel_delivery(direction):
+    note = Message("", rank=Rank.NOTE, is_summary=True)
+    parallel = (
+        replace(note, headline="etcd-4 leaves", afterwards="etcd-4 left"),
+        replace(note, headline="delivered", code=DELIVERED),
+    )
+    first, last = (replace(note, headline=text) for text in ("first", "same primary"))
+    screen = Messages(ShownMessages(), is_preview=False)
+    for each in (first, *parallel[::direction], last):
+        screen.add(decode(encode(each), Rank.NOTE))
+    lines = screen.summary(has_succeeded=True).splitlines()
+    assert lines == ["first", "etcd-4 left", "delivered", "same primary"]
 
 
 @pytest.mark.parametrize("found", [(DOWN, UNCHECKED), (UNCHECKED, DOWN)])

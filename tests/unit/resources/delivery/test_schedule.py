@@ -8,6 +8,7 @@ from unittest import mock
 import pulumi
 import pytest
 
+from etcd_component.advice.message import DELIVERED
 from etcd_component.model import Delivery
 from etcd_component.model.login import Transport
 from etcd_component.plan.delivery.types import CredentialRotations, DeliveryPlan
@@ -139,7 +140,7 @@ def test_a_written_file_is_reported_and_counts_as_a_change(engine):
     engine.update()
     assert engine.run.has_acted
     engine.display.summary.assert_called_once_with(
-        f"Client main: delivered its files to {REPLICA}."
+        f"Client main: delivered its files to {REPLICA}.", code=DELIVERED
     )
 
 
