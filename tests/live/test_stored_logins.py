@@ -191,8 +191,8 @@ def test_an_unsafe_login_holds_up_the_restarts_but_no_repair(story, connect):
         story.undo()
         set_host(stack, 2, etcd_repair=1)
         set_host(stack, 3, etcd_learner=True)
-        pair.run_on_both(f"ip route add unreachable {pair.lab.address(3)}")
-        assert "make it unreachable from the database servers" in words(said(stack.up()))
+        assert "etcd-4 joined" in words(said(stack.up()))
+        assert f"unixs://{pair.lab.address(3)}:2379, true" in connect(stack)("member", "list")
         assert processes(pair.lab, 2) == before
 
         # No edit ends a half-done rollout without a restart, so the update itself stops halfway.
