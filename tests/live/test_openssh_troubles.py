@@ -148,9 +148,11 @@ def test_an_update_completes_after_ctrl_c_and_after_a_lost_connection(proxied, c
         os.killpg(run.pid, signal.SIGINT)
         assert run.read_until(lambda text: "Waiting for" in text, 60), run.text
 
-    def cut_connections(_run):
+    def cut_connections(run):
         # The bastion keeps listening, because the explanation of the failure logs in at once.
         shell(lab, INNER, "ss -K state established sport = :22")
+        # The explanation looks for the node's etcd, which the step restarts once it is released.
+        assert run.read_until(lambda text: "Fix: " in text, 120), run.text
 
     with Writer(client.access(), LIGHT) as writer:
         for count, disturb, message in (
