@@ -78,6 +78,21 @@ class EtcdctlClient:
         """The cluster's members by name."""
         return {member.get("name", ""): member for member in self.json("member", "list")["members"]}
 
+    def add_learner(self, name: str, peer_url: str) -> str:
+        """Add a learner as a person would, and return the output of etcdctl.
+
+        etcd refuses a new member until the voters have been connected for five seconds.
+        """
+        argv = "member", "add", name, "--learner", "--peer-urls", peer_url
+        result = eventually(
+            "etcd is ready for a new member",
+            lambda: self._run_patiently(*argv),
+            SECONDS,
+            accept=lambda result: not (result.returncode and "unhealthy cluster" in result.stderr),
+        )
+        assert result.returncode == 0, result.stderr
+        return result.stdout
+
     def statuses(self) -> list[dict[str, Any]]:
         """Status of every endpoint."""
         return [endpoint["Status"] for endpoint in self.json("endpoint", "status")]

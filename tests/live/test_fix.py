@@ -27,7 +27,7 @@ def test_the_fix_is_typed_in_while_another_stack_is_selected(nodes, project, con
     (member,) = client.json("member", "list")["members"]
     client("member", "update", f"{member['ID']:x}", f"--peer-urls={absent}")
     type_in(stack, closing(stack).splitlines()[-1], etcdctl)
-    client("member", "add", "stranger", "--learner", "--peer-urls", absent)
+    client.add_learner("stranger", absent)
     type_in(stack, closing(stack).splitlines()[-1], etcdctl)
 
     shell(

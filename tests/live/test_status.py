@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import time
-
 import pytest
 
 from dev.driver.stack import Project, Stack
@@ -114,10 +112,8 @@ def test_status_reports_lost_data_unknown_members_and_lost_quorum(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
     stack = project.running(inventory(nodes, 3))
-    # etcd accepts no new member during the first five seconds after a start.
-    time.sleep(5)
     absent = f"https://{nodes.naming.subnet}.99:2380"
-    connect(stack)("member", "add", "stranger", "--learner", "--peer-urls", absent)
+    connect(stack).add_learner("stranger", absent)
     shell(nodes, FIRST + 2, "systemctl stop etcd && mv /data/etcd/member /data/lost")
 
     report = read_status(stack)

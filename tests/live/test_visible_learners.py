@@ -33,7 +33,7 @@ def notes(stack):
 def add_learner_by_hand(nodes, client):
     """Start a second etcd on the first node, with the certificate of that node."""
     peer_url = f"https://{nodes.address(0)}:12380"
-    added = client("member", "add", "by-hand", "--learner", "--peer-urls", peer_url)
+    added = client.add_learner("by-hand", peer_url)
     (peers,) = re.findall('ETCD_INITIAL_CLUSTER="(.*)"', added)
     shell(nodes, FIRST, START_BY_HAND.format(peers=peers))
 
