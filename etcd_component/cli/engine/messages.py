@@ -48,8 +48,9 @@ class Messages:
         Only that kind has a wording for a success. It waits for the check of a removal, and a
         delivery that runs meanwhile must not change the order of the lines.
         """
-        codes = [each.code for each in self._summaries]
-        return codes.index(DELIVERED) if summary.afterwards and DELIVERED in codes else len(codes)
+        end = len(self._summaries)
+        deliveries = (index for index, each in enumerate(self._summaries) if each.code == DELIVERED)
+        return next(deliveries, end) if summary.afterwards else end
 
     def before_step(self) -> None:
         """Print the held warnings that were not shown yet.
