@@ -11,7 +11,7 @@ import sys
 import warnings
 
 MODULES = [f"etcd_component{end}" for end in ("", ".model", ".inventory", ".testing")]
-"""All of their `__all__` is public: see docs/reference/upgrading.md."""
+"""All of their `__all__` counts as public."""
 
 
 def parameters(function):

@@ -36,7 +36,7 @@ LONG = (
     *("move_patroni", "cert_logins_later", "kubernetes", "zones", "adopt_upgrade", "slow_link"),
     *("lost", "from_pigsty", "monitor", "fence", "lost_data", "lost_state"),
     *("release_0_1", "release_0_4", "release_0_5", "release_0_6", "release_0_7", "release_0_8"),
-    *("release_0_9", "older_releases"),
+    *("last_releases", "older_releases"),
     *("versions", "disk", "openssh_troubles", "openssh"),
     *("options", "adopt_without_passwords", "installed", "drill", "alerts", "cloud"),
     *("expired_ca", "login_shells", "yaml", "machines", "layout", "status", "automation"),

@@ -1,4 +1,4 @@
-"""A stack of release 0.9 is continued: with OpenSSH, a declared learner, and Patroni's `hosts`."""
+"""Stacks of the last releases are continued: with OpenSSH, a learner, and Patroni's `hosts`."""
 
 import pytest
 
@@ -17,8 +17,10 @@ from tests.live.status import read_status
 
 __all__ = ["pair", "person"]
 
-pytestmark = pytest.mark.feature("release-0.9")
-
+RELEASES = [
+    pytest.param("0.9", marks=[pytest.mark.feature("release-0.9"), pytest.mark.core]),
+    pytest.param("0.10", marks=[pytest.mark.feature("release-0.10"), pytest.mark.core]),
+]
 LEARNER = FIRST + 3
 
 
@@ -32,8 +34,8 @@ def notes_learner(stack):
     return "can pick the learner etcd-4" in str(report.cluster["postgres"])
 
 
-def start_with_release(pair, person, project):
-    """Start three voters and a learner with release 0.9, and Patroni; return the stack."""
+def start_with_release(release, pair, person, project):
+    """Start three voters and a learner with a release, and Patroni; return the stack."""
     nodes, clients = pair.lab, {"pg-main": client_with_hosts(pair, AUTOBASE)}
     variables = SETTINGS | {"etcd_clients": clients, "etcd_defrag": True, "etcd_safeguard": True}
     config = inventory(nodes, 4, **variables)
@@ -42,39 +44,40 @@ def start_with_release(pair, person, project):
     stack.environment |= REAL_EXPORT | person
     pair.configure((AUTOBASE, AUTOBASE), **SHORT_TIMES)
     pair.run_on_both(f"printf 'scope: main\\nnamespace: /pg/\\n' >>{AUTOBASE.file}")
-    with_release(stack, "0.9").up()
-    # A Patroni that picks the learner of that release at its start would hang.
+    with_release(stack, release).up()
+    # A Patroni that picks the learner of release 0.9 at its start would hang.
     nodes.exec(LEARNER, "systemctl", "stop", "etcd")
     pair.start_patroni()
     nodes.exec(LEARNER, "systemctl", "start", "etcd")
     return stack
 
 
-@pytest.mark.core
-def test_only_the_learner_restarts_and_patroni_is_continued(
-    pair, person, project, connect, tmp_path
+@pytest.mark.parametrize("release", RELEASES)
+def test_only_a_visible_learner_restarts_and_patroni_is_continued(
+    release, pair, person, project, connect, tmp_path
 ):
-    nodes, stack = pair.lab, start_with_release(pair, person, project)
+    nodes, stack = pair.lab, start_with_release(release, pair, person, project)
     connect(stack)("put", "/before", "1")
     backup = back_up(nodes)
     connect(stack)("put", "/later", "1")
     nodes.exec(FIRST, "systemctl", "start", "etcd_defrag.service")
     before, outputs = identity(nodes, stack), stack.state().outputs
     learner, urls = process(nodes, LEARNER), advertised_urls(connect(stack))
-    assert urls["etcd-4"] == [f"https://{nodes.address(3)}:2379"]
+    was_visible = release == "0.9"
+    assert urls["etcd-4"] == [f"{'https' if was_visible else 'unixs'}://{nodes.address(3)}:2379"]
     hidden = urls | {"etcd-4": [f"unixs://{nodes.address(3)}:2379"]}
-    record(with_release(stack, "0.9"), "0.9")
+    record(with_release(stack, release), release)
     story = Story(stack, pair, connect, tmp_path)
 
     with same_primary(pair):
         # Until the first update, the current commands meet the agent of the release.
-        assert notes_learner(stack)
+        assert notes_learner(stack) == was_visible
         plan = stack.save_plan()
         assert not {"delete", "replace"} & plan.changed.keys(), plan.text
         story.change_nothing()
         assert advertised_urls(connect(stack)) == hidden
         assert identity(nodes, stack) == before
-        assert process(nodes, LEARNER) != learner
+        assert (process(nodes, LEARNER) != learner) == was_visible
         assert stack.state().outputs.keys() >= outputs.keys()
         assert stack.state().outputs["client_urls"] == outputs["client_urls"]
         assert "unixs" not in str(stack.state().outputs)
