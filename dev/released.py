@@ -14,6 +14,7 @@ COMMITS: Final = {
     "0.7": "0407c2db",
     "0.8": "1804f221",
     "0.9": "ff958651",
+    "0.10": "b181ba89",
 }
 """The commit of each release."""
 

@@ -18,7 +18,7 @@ from tests.live.status import read_status
 __all__ = ["pair", "person"]
 
 RELEASES = [
-    pytest.param("0.9", marks=[pytest.mark.feature("release-0.9"), pytest.mark.core]),
+    pytest.param("0.9", marks=[pytest.mark.feature("release-0.9"), pytest.mark.slow]),
     pytest.param("0.10", marks=[pytest.mark.feature("release-0.10"), pytest.mark.core]),
 ]
 LEARNER = FIRST + 3
@@ -37,7 +37,9 @@ def notes_learner(stack):
 def start_with_release(release, pair, person, project):
     """Start three voters and a learner with a release, and Patroni; return the stack."""
     nodes, clients = pair.lab, {"pg-main": client_with_hosts(pair, AUTOBASE)}
-    variables = SETTINGS | {"etcd_clients": clients, "etcd_defrag": True, "etcd_safeguard": True}
+    variables = SETTINGS | {"etcd_clients": clients, "etcd_defrag": True}
+    if release == "0.9":
+        variables["etcd_safeguard"] = True
     config = inventory(nodes, 4, **variables)
     config["inventory"]["etcd"]["hosts"][nodes.address(3)]["etcd_learner"] = True
     stack = project.stack({"sshTransport": "openssh", "sshUser": "admin"} | config)

@@ -18,7 +18,7 @@ from etcd_component.model import resource_types
 from etcd_component.model.login import Transport
 from etcd_component.plan.types import names_of
 from etcd_component.preview.changes.clients import notices
-from etcd_component.remote_agent import mock_run
+from etcd_component.remote_agent import agent_file, mock_run
 from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.operations.verdict import Proceed, RefuseVerdict
 from etcd_component.shared.protocol.defrag_settings import DefragSettings
@@ -95,12 +95,13 @@ def test_a_learner_restarts_only_beside_a_client_of_patroni(model, previous):
     assert reconfigured_members(model, previous) == []
 
 
-def test_preview_refuses_nothing_and_announces_the_new_agent(model, monkeypatch, previous):
+def test_preview_refuses_nothing_and_announces_a_new_agent(model, monkeypatch, previous):
     said = []
     for level in ("info", "warn"):
         monkeypatch.setattr(pulumi, level, lambda text, *_: said.append(text))
     record(model, before=previous, preview=True, review=True)
-    assert any("The agent on all nodes is updated" in text for text in said)
+    is_new = results.decode(previous.commands["etcd-1-node"].stdout).agent != agent_file.sha256()
+    assert any("The agent on all nodes is updated" in text for text in said) == is_new
 
 
 def test_nothing_is_asked_of_clients(model, monkeypatch, previous):
@@ -138,8 +139,9 @@ def test_agent_accepts_the_recorded_deletions_without_the_guard(node, previous):
 
 
 @pytest.mark.parametrize("name", ["etcd-1-guard", "etcd-1-member", "etcd-1-node"])
-def test_its_guard_still_protects_the_member(node, name, previous):
-    assert isinstance(verdict_on_deletion(previous, name), RefuseVerdict)
+def test_its_guard_still_protects_the_member(node, name, previous, model):
+    is_refused = isinstance(verdict_on_deletion(previous, name), RefuseVerdict)
+    assert is_refused == (model.settings.safeguard or name == "etcd-1-node")
 
 
 def test_node_files_and_manifest_are_read(node, previous, stored):

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from dev import released
 from etcd_component.advice.message import Rank
 from etcd_component.cli.commands import client as command
 from etcd_component.model import Delivery, resource_types
@@ -132,7 +133,7 @@ def test_a_new_client_has_no_former_files():
     assert not warnings(after((1, 2)), members(3, name="other"))
 
 
-@pytest.mark.parametrize("release", ["0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8", "0.9"])
+@pytest.mark.parametrize("release", [*released.COMMITS][1:])
 def test_the_first_update_of_a_released_state_records_what_it_replaces(release):
     file = Path(__file__).parents[3] / "released" / release / "state.json"
     previous = record_of(parse(json.loads(file.read_text())))
