@@ -16,7 +16,7 @@ from typing import Final
 from etcd_component.plan import conflicts
 from etcd_component.plan.access import cert_logins, former_files, generations, root_password
 from etcd_component.plan.adoption import adopted_settings, adoption_refusals
-from etcd_component.plan.delivery import early_edits, lockouts, reachability_problems, stored_logins
+from etcd_component.plan.delivery import early_edits, lockouts, reachability_problems
 from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import (
     from_0_1,
@@ -35,7 +35,7 @@ from etcd_component.plan.machines import (
     unreachable,
 )
 from etcd_component.plan.members import deletions, learners, lost_voters, moves, removals
-from etcd_component.plan.patroni import demotions, known_members, visible_learners
+from etcd_component.plan.patroni import demotions, known_members, rule, visible_learners
 from etcd_component.plan.pki import ca_rotation, cipher_suites, revocations, wrong_clock
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.restore import fence_warnings, restore_refusals
@@ -80,7 +80,7 @@ class CheckStage(Enum):
     """Patroni's servers in `hosts` have tried the etcd logins in Patroni's configuration.
 
     They have also probed the voters. They do both only if the update may invalidate Patroni's auth
-    tokens.
+    tokens. The rule for Patroni is applied here.
     """
     CORRECTED_LOGINS = auto()
     """An update has rewritten the faulty logins that STORED_LOGINS found.
@@ -183,8 +183,8 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(versions.refuse_unsupported_change),
         _each_cluster(lost_voters.refuse_removal_without_quorum),
     ],
-    CheckStage.STORED_LOGINS: [stored_logins.refusals, reachability_problems.refusals],
-    CheckStage.CORRECTED_LOGINS: [stored_logins.refusals, deletions.refuse_losing_sound_data],
+    CheckStage.STORED_LOGINS: [rule.refusals, reachability_problems.refusals],
+    CheckStage.CORRECTED_LOGINS: [rule.refusals, deletions.refuse_losing_sound_data],
     CheckStage.ADVICE: [
         _each_cluster(adopted_settings.warn_if_auth_is_off),
         _each_cluster(adopted_settings.warn_of_expiring_certificates),
@@ -202,7 +202,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         visible_learners.warn_before_voter_stops,
         early_edits.warnings,
         lockouts.warnings,
-        stored_logins.warnings,
+        rule.warnings,
         known_members.warn_of_waits,
         reachability_problems.warnings,
         former_files.warn_of_failing_files,

@@ -115,11 +115,28 @@ class PatroniView:
 
     They are queried only if the update stops a voter.
     """
+    down: frozenset[str] = frozenset()
+    """The voters that do not serve. If `lacks_quorum`, only those that do not run."""
+    lacks_quorum: bool = False
+    """Whether the keys could not be read, and no voter was found to have a quorum."""
+    raises_quota: bool = False
+    """Whether there may be an alarm, and a member runs with a lower quota than the declared one."""
+    lacks_certificate: bool = False
+    """Whether a certificate in the state keeps the stack from connecting to etcd."""
+    has_new_root_password: bool = False
+    """Whether etcd rejects root's recorded password, and accepts the newly declared one."""
+    adopted_settings: Sequence[Mapping[str, str]] = ()
+    """The configuration of each member that is still to be adopted."""
+
+    @property
+    def is_unread(self) -> bool:
+        """Whether the current keys could not be read. `reading` may have former ones."""
+        return bool(self.reading.error or self.reading.is_stale)
 
     @property
     def write_obstacle(self) -> str:
         """A clause that says why etcd cannot store a pause; empty if no reason was seen."""
-        if self.reading.is_stale:
+        if self.reading.is_stale or self.lacks_quorum:
             return "etcd has no quorum"
         return f"etcd takes no writes under the alarm {min(self.alarms)}" if self.alarms else ""
 
@@ -167,6 +184,8 @@ class LoginsView:
     """Whether the reports are from after the update's attempt to correct the logins."""
     skipped: str = ""
     """Why no server in `hosts` was asked to try its login; empty if they were asked."""
+    prefixes: Mapping[str, str] = field(default_factory=dict)
+    """The key prefix of each client whose servers were asked."""
 
 
 @dataclass(frozen=True, slots=True)

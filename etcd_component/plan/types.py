@@ -27,7 +27,7 @@ from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.run_context import RunContext
 from etcd_component.plan.settings.types import BackupFirstPlan, SettingsPlan, TimersPlan, ZonesPlan
 from etcd_component.shared.members.configuration import hides_client_url
-from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.operations.operations import MAY_RECOVER, Operation
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import LeftBehind
 from etcd_component.state.records.stack import StackRecord
@@ -396,6 +396,28 @@ class ClusterPlan:
     def has_operation(self) -> bool:
         """Whether the update begins an operation, or meets one that is half done."""
         return bool(self.operations or self.previous.under_way)
+
+    @property
+    def may_recover_cluster(self) -> bool:
+        """Whether the update restores, ends an unfinished restore or destroy, or has an expired CA.
+
+        `plan.recovery` decides from observations whether that is a recovery.
+        """
+        return bool(
+            self.restore or self.abandoned_restore or self.unfinished_destroy or self.pki.expired_ca
+        )
+
+    @property
+    def may_recover(self) -> bool:
+        """Whether the update may be needed to bring back a member, writes or the quorum.
+
+        This follows from the edit alone, so the order of resources may depend on it. Refusals for
+        Patroni's sake use `plan.recovery`.
+        """
+        asked = {each.operation for each in self.operations} | self.previous.under_way
+        return bool(
+            self.may_recover_cluster or asked & MAY_RECOVER or self.members_to(MemberAction.SKIP)
+        )
 
     def members_to(self, *actions: MemberAction) -> list[MemberPlan]:
         """Return the members that have one of these actions."""

@@ -10,7 +10,7 @@ from etcd_component.advice.remedy import UNDO, Action, Manual
 from etcd_component.advice.text import Text, join
 from etcd_component.plan.types import ClusterPlan, OperationRequest
 from etcd_component.shared.operations import table
-from etcd_component.shared.operations.operations import RECOVERIES, Operation
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.text.words import join_words
 
 _EDITS = {
@@ -50,7 +50,7 @@ def _describe_lines(request: OperationRequest) -> Iterator[str]:
 def _describe_recoveries(plan: ClusterPlan) -> Iterator[str]:
     """Yield the advice to keep each edit that recovers the cluster and may run now."""
     for request in plan.operations:
-        if request.operation not in RECOVERIES:
+        if request.operation not in {Operation.REMOVE_LOST, Operation.RAISE_QUOTA}:
             continue
         if table.decide(plan.previous.situation, request.operation).is_refused:
             continue

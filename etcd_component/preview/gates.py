@@ -228,7 +228,7 @@ def _check_reconnect(row: Row, report: Report, view: gate.View) -> str:
     serving = voters & {each.name for each in report.rows if not each.observed.error}
     links = row.facts.readings.network.links if row.facts else ()
     found = [each for each in links if each.is_peer_port and each.name in serving]
-    return reconnect.objection(row.name, found, len(voters), is_recovery=view.raises_quota)
+    return reconnect.objection(row.name, found, len(voters), is_recovery=view.is_cure)
 
 
 def _is_stopped(row: Row) -> bool:

@@ -16,7 +16,6 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import MOST_AT_ONCE, for_each
-from etcd_component.shared.operations.operations import RECOVERIES
 from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport, DeliveryRequest
 from etcd_component.ssh.errors import WorkstationError
 from etcd_component.status.collect.visit import visit
@@ -51,7 +50,7 @@ class PreviewLook:
             for each in stack.clusters
             if invalidations.may_wait(each)
             and each.cluster.name not in stack.observed.servers
-            and not any(asked.operation in RECOVERIES for asked in each.operations)
+            and not each.may_recover
         )
         self._look = _Look(() if stack.configuration.unknown else plans, tries_login=False)
         self._deadline = time.monotonic() + _PREVIEW_SECONDS

@@ -1,28 +1,34 @@
 """Reading Patroni's keys for the checks before an update, where the edit could affect Patroni."""
 
+import time
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 
 from etcd_component.model import Cluster
-from etcd_component.observe.clients import scopes
+from etcd_component.observe.clients import scopes, voters
+from etcd_component.plan import recovery
+from etcd_component.plan.delivery import tokens
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions, logins, visible_learners
-from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.shared.adoption.contents import Query
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni.learners import is_visible_learner
 from etcd_component.shared.patroni.scope import V3, ScopesReading
+from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.discovery import patroni_scopes
+
+_FRESH_SECONDS = 10
+"""The age up to which a reading is reused. An update may wait minutes for new machines."""
 
 
 def observe(stack: StackPlan) -> dict[str, PatroniView]:
     """Return Patroni's keys by cluster name, reading those that the checks need.
 
-    Clusters that were read before are not read again. For a cluster that is being adopted, see
-    `read_before_adoption`.
+    A recent reading is reused. For a cluster that is being adopted, see `read_before_adoption`.
     """
     seen = {**stack.observed.patroni}
     if stack.configuration.unknown:
@@ -30,12 +36,13 @@ def observe(stack: StackPlan) -> dict[str, PatroniView]:
     plans = [
         plan
         for plan in stack.clusters
-        if not plan.adopting and plan.cluster.name not in seen and _needs_keys(stack, plan)
+        if _is_managed(stack, plan) and _is_due(seen.get(plan.cluster.name))
+        if _needs_keys(stack, plan)
     ]
     views = for_each(partial(_read_view, stack), plans)
     seen |= zip((each.cluster.name for each in plans), views, strict=True)
     deleted = (each for each in demotions.deleted_clusters(stack) if each.name not in seen)
-    return seen | {each.name: scopes.read_view(each) for each in deleted}
+    return seen | {each.name: _read_before_deletion(each) for each in deleted}
 
 
 def read_before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniView:
@@ -55,7 +62,13 @@ def read_before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> Patr
         if store.pid == found.pid and not store.error and found.access.is_listed:
             reading = ScopesReading(tuple(each for each in store.scopes if each.api == V3))
             learners = _find_learners(waiting)
-            return PatroniView(reading, found.access.users, found.access.roles, learners=learners)
+            return PatroniView(
+                reading,
+                found.access.users,
+                found.access.roles,
+                learners=learners,
+                adopted_settings=[each.settings for each in waiting.values()],
+            )
     return PatroniView(ScopesReading(error=machine.error or "its member did not list the keys"))
 
 
@@ -68,21 +81,52 @@ def _find_learners(waiting: Mapping[str, Found]) -> list[ObservedMember]:
     ]
 
 
-def _needs_keys(stack: StackPlan, plan: ClusterPlan) -> bool:
-    is_preview = stack.run.is_preview
-    may_announce_wait = is_preview and not all(each.delays_recovery for each in plan.departures)
-    return (
-        may_announce_wait
-        or demotions.needs_keys(plan, is_preview=is_preview)
-        or visible_learners.needs_member_list(stack, plan)
+def _is_managed(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether no member is left to adopt, so that the state has a login for all of them."""
+    return not plan.adopting or stack.observed.to_adopt.get(plan.cluster.name) == {}
+
+
+def _is_due(seen: PatroniView | None) -> bool:
+    return seen is None or (
+        not seen.is_unread and time.monotonic() - seen.reading.ended > _FRESH_SECONDS
     )
 
 
+def _needs_keys(stack: StackPlan, plan: ClusterPlan) -> bool:
+    if plan.mode is Mode.CREATE:
+        return False
+    if demotions.judges_edit(plan):
+        return True
+    if recovery.is_certain(plan):
+        return bool(plan.leaving)  # Reading the keys of a cluster that is down only takes time.
+    return bool(plan.may_recover or plan.departures or tokens.may_end(stack, plan))
+
+
 def _read_view(stack: StackPlan, plan: ClusterPlan) -> PatroniView:
-    return scopes.read_view(
+    read = partial(
+        scopes.read_view,
         plan.previous,
         plan.cluster,
         with_users=logins.may_change(plan),
-        with_alarms=True,
+        with_health=True,
         with_learners=visible_learners.needs_member_list(stack, plan),
+    )
+    view = voters.read_with_health(plan, read)
+    observed = replace(stack.observed, patroni={plan.cluster.name: view})
+    if (
+        view.reading.error
+        and recovery.classify(replace(stack, observed=observed), plan).has_ordinary
+    ):
+        return voters.with_stored_scopes(view, plan.previous)
+    return view
+
+
+def _read_before_deletion(record: ClusterRecord) -> PatroniView:
+    view = scopes.read_view(record)
+    if view.is_unread:
+        view = voters.explain_failure(view, record)
+    return (
+        voters.with_stored_scopes(view, record)
+        if view.reading.error and not view.lacks_quorum
+        else view
     )

@@ -14,8 +14,8 @@ from etcd_component.debug_log.errors import ignoring
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.model import Client, Login
 from etcd_component.model.errors import ReportedError
-from etcd_component.observe.clients import client_servers, scopes
-from etcd_component.observe.nodes.unreachable import listed_members
+from etcd_component.observe.clients import client_servers
+from etcd_component.plan import recovery
 from etcd_component.plan.delivery import login_verdicts, reachability, tokens
 from etcd_component.plan.members.up_to_date import is_up_to_date
 from etcd_component.plan.observations import LoginsView
@@ -25,7 +25,6 @@ from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport, DeliveryRequest
 from etcd_component.status.collect import desired, nodes
-from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.collect.scopes import ScopeReader
 from etcd_component.status.collect.visit import Visit, visit
 
@@ -42,7 +41,7 @@ def observe(stack: StackPlan) -> dict[str, LoginsView]:
     plans = [
         plan
         for plan in _plans_with_patroni(stack)
-        if tokens.recovers_cluster(plan) or tokens.may_end(stack, plan)
+        if plan.may_recover_cluster or tokens.may_end(stack, plan)
     ]
     views = for_each(lambda plan: _observe_cluster(stack, plan), plans)
     return {plan.cluster.name: view for plan, view in zip(plans, views, strict=True)}
@@ -64,7 +63,7 @@ def find_pending_restarts(stack: StackPlan) -> list[str]:
     asked = [
         member
         for plan in plans.values()
-        if not (tokens.recovers_cluster(plan) or stack.configuration.unknown)
+        if not (plan.may_recover_cluster or stack.configuration.unknown)
         for member in (*tokens.idle_rollouts(stack, plan), *tokens.resumed_joins(plan))
     ]
     return [each.name for each in compress(asked, for_each(is_pending, asked))]
@@ -134,50 +133,24 @@ def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) 
 
 
 def _observe_cluster(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
-    if tokens.recovers_cluster(plan):
+    if recovery.recovers_cluster(stack, plan):
         return LoginsView(skipped="a recovery waits for no database server")
-    if stack.configuration.unknown:
+    keys = stack.observed.patroni.get(plan.cluster.name)
+    if keys is None:
         return LoginsView(skipped="only the update knows all arguments, and may then reload it")
-    # During an adoption, the state has no credentials for the members yet, so use the keys that the
-    # adoption's inspection has read.
-    inspected = stack.observed.patroni.get(plan.cluster.name) if plan.adopting else None
-    keys = inspected or scopes.read_view(plan.previous, plan.cluster, with_alarms=True)
-    if keys.reading.error or keys.reading.is_stale:
+    if keys.is_unread:
         return LoginsView(skipped=keys.reading.doubt)
-    if not login_verdicts.members_below(keys.reading, *login_verdicts.prefixes(plan)):
-        return LoginsView()
-    down = (
-        frozenset(stack.observed.stopped_in_adoption) if plan.adopting else _find_down_voters(plan)
-    )
-    if not tokens.may_end(stack, plan, down):
+    down = recovery.not_serving(stack, plan)
+    has_members = login_verdicts.members_below(keys.reading, *login_verdicts.prefixes(plan))
+    if not (has_members and tokens.may_end(stack, plan, down)):
         return LoginsView()
     clients = login_verdicts.patroni_clients(plan)
     bundles = {e.name: client_servers.recorded_bundle(plan, e) for e in plan.delivery.clients}
     working = {each.name: found for each in clients if (found := _working_bundle(plan, each))}
-    is_cure = tokens.is_cure(plan, keys.alarms, ())
-    if is_cure and not all(
-        plan.previous.instance(each.name).is_rolled_out for each in plan.staying
-    ):
-        is_cure = tokens.is_cure(plan, keys.alarms, listed_members(plan))
+    is_cure = recovery.ends_alarm(stack, plan)
     seen = LoginsView(keys.reading, down, is_cure, bundles | working, frozenset(working))
+    seen = replace(seen, prefixes={each.name: each.permission.key for each in clients})
     return replace(seen, reports=collect_reports(plan, seen, clients, make_visitor(seen)))
-
-
-def _find_down_voters(plan: ClusterPlan) -> frozenset[str]:
-    """Return the voters that do not serve."""
-    cluster = desired.build_if_formed(plan.previous)
-    assert cluster
-
-    def is_down(member: DesiredMember) -> bool:
-        with ScopeReader(replace(cluster, members=(member,)), _logins(plan)) as reader:
-            return not reader.can_log_in()
-
-    voters = [each for each in cluster.members if not each.learner]
-    answers = zip(voters, for_each(is_down, voters), strict=True)
-    down = frozenset(each.name for each, answer in answers if answer)
-    # A quorum has just answered the reading of the keys. So if no voter accepts a login now, an
-    # election is in progress, and no voter counts as down.
-    return down if len(down) < len(voters) else frozenset()
 
 
 def _working_bundle(plan: ClusterPlan, client: Client) -> ClientBundle | None:

@@ -45,12 +45,11 @@ class Invalidation:
 def may_wait(plan: ClusterPlan) -> bool:
     """Return whether the update may wait for the servers of clients.
 
-    It may if it changes an existing cluster, some client has `hosts`, and it is no urgent recovery.
+    It may if it changes an existing cluster, and some client has `hosts`. With an expired CA, all
+    their files are outdated anyway, and after a destroy no record shows what the edit changes.
     """
-    is_recovery = (
-        plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
-    )
-    return bool(plan.delivery.clients) and plan.mode is Mode.UPDATE and not is_recovery
+    is_unknown = plan.unfinished_destroy or plan.pki.expired_ca
+    return bool(plan.delivery.clients) and plan.mode is Mode.UPDATE and not is_unknown
 
 
 def find_all(plan: ClusterPlan) -> list[Invalidation]:

@@ -19,7 +19,6 @@ from etcd_component.plan.delivery.types import CredentialRotation
 from etcd_component.plan.delivery.verification import Reports, ServerObstacle
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.operations.operations import RECOVERIES
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import (
     CERTIFICATE,
@@ -40,11 +39,8 @@ def are_predicted(plan: ClusterPlan) -> bool:
     rotated. They are skipped in a recovery, which must not be delayed.
     """
     kinds = {each.kind for each in plan.delivery.rotations.unfinished}
-    is_recovery = any(each.operation in RECOVERIES for each in plan.operations)
-    return (
-        bool(plan.cluster.settings.accept_demotion and kinds & {PATRONI, VIP_MANAGER})
-        and not is_recovery
-    )
+    is_accepted = plan.cluster.settings.accept_demotion and kinds & {PATRONI, VIP_MANAGER}
+    return bool(is_accepted) and not plan.may_recover
 
 
 def warnings(stack: StackPlan) -> Iterator[PlanProblem]:

@@ -12,7 +12,7 @@ from enum import Enum, auto
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.model import Client
-from etcd_component.plan.delivery import rotations, tokens, verification
+from etcd_component.plan.delivery import rotations, verification
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.acceptance import is_accepted
@@ -31,20 +31,13 @@ class Verdict(Enum):
 
     SAFE = auto()
     UNKNOWN = auto()
-    """The login could not be checked. The update warns, and goes on."""
+    """No update can check the login, as in a container. The update warns, and goes on."""
+    SILENT = auto()
+    """The login was not checked, because a server on which Patroni may run could not be asked."""
     TO_CORRECT = auto()
     """The update delivers the recorded files, reloads Patroni, and decides again."""
     UNSAFE = auto()
     """The login is rejected, or Patroni was not seen to load it. The update cannot fix that."""
-
-
-class UpdateVerdict(Enum):
-    """What the verdicts mean for the update of a cluster."""
-
-    PROCEED = auto()
-    REFUSE = auto()
-    DEFER = auto()
-    """The update runs only the steps that invalidate no token, and then fails."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +105,12 @@ def members_below(reading: ScopesReading, *key_prefixes: str) -> dict[str, tuple
 def judge_patronis(seen: LoginsView, *key_prefixes: str) -> list[Patroni]:
     """Return the Patronis below these prefixes, each with its verdict."""
     return [
-        Patroni(scope, member, trial, _verdict(trial, seen))
+        Patroni(
+            scope,
+            member,
+            trial,
+            _verdict(trial, seen) if trial else _unreported(scope, member, seen),
+        )
         for key, (scope, member) in members_below(seen.reading, *key_prefixes).items()
         for trial in _trials(key, seen)
     ]
@@ -132,7 +130,7 @@ def trials_to_correct(stack: StackPlan, plan: ClusterPlan) -> list[Trial]:
 def trials_of(patronis: list[Patroni]) -> list[Trial]:
     """Return the trials of these Patronis.
 
-    Only a Patroni with the verdict UNKNOWN may have none.
+    Only a Patroni with the verdict UNKNOWN or SILENT may have none.
     """
     return [each.trial for each in patronis if each.trial]
 
@@ -146,23 +144,6 @@ def find_blocking(plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
     return [each for each in unsafe if not is_accepted(each.scope.prefix, accepted)]
 
 
-def judge_update(stack: StackPlan, plan: ClusterPlan, seen: LoginsView) -> UpdateVerdict:
-    """Decide whether the update proceeds, is refused or is deferred.
-
-    An update that a Patroni would not survive is refused. It is deferred instead if it has urgent
-    work (a member's repair or a client's new certificate), and the user cannot revert the rest of
-    the edit.
-    """
-    if not (trials := trials_of(find_blocking(plan, seen))):
-        return UpdateVerdict.PROCEED
-    is_urgent = tokens.repaired_members(stack, plan, seen.down) or renewed_clients(plan, trials)
-    return (
-        UpdateVerdict.DEFER
-        if is_urgent and not tokens.can_take_back(plan)
-        else UpdateVerdict.REFUSE
-    )
-
-
 def renewed_clients(plan: ClusterPlan, trials: list[Trial]) -> list[str]:
     """Return the clients whose login etcd rejects, and that get a new certificate.
 
@@ -170,6 +151,20 @@ def renewed_clients(plan: ClusterPlan, trials: list[Trial]) -> list[str]:
     """
     rejected = {each.client for each in trials if each.login.is_rejected}
     return sorted(name for name in rejected if plan.pki.certificates.clients[name].reissue)
+
+
+def silent_servers(scope: Scope, member: Server, seen: LoginsView) -> list[tuple[str, str]]:
+    """Return the address and the error of each server that was not inspected, and may run a member.
+
+    A member may advertise another name than the one in `hosts`. It can then run on any such server
+    of its scope that no other member advertises.
+    """
+    own = (name for name, keys in seen.prefixes.items() if scope.prefix.startswith(keys))
+    reports = [pair for name in own for pair in seen.reports.get(name, {}).items()]
+    taken = {host for each in scope.servers for host in each.hosts}
+    places = [pair for pair in reports if pair[0] in member.hosts]
+    places = places or [pair for pair in reports if pair[0] not in taken]
+    return [(address, each.error) for address, each in places if each.error and not each.programs]
 
 
 def _trials(key: str, seen: LoginsView) -> list[Trial | None]:
@@ -188,9 +183,11 @@ def _trials(key: str, seen: LoginsView) -> list[Trial | None]:
     return [*{each.address: each for each in found}.values()] or [None]
 
 
-def _verdict(trial: Trial | None, seen: LoginsView) -> Verdict:
-    if trial is None:
-        return Verdict.UNKNOWN
+def _unreported(scope: Scope, member: Server, seen: LoginsView) -> Verdict:
+    return Verdict.SILENT if silent_servers(scope, member, seen) else Verdict.UNKNOWN
+
+
+def _verdict(trial: Trial, seen: LoginsView) -> Verdict:
     login = trial.login
     if login.is_loaded and trial.program.is_foreign:
         return Verdict.SAFE  # It was started with another etcd, and its key here will expire.

@@ -1,112 +1,94 @@
-"""Refusals and warnings about a Patroni whose stored etcd login may not work.
+"""Objections and warnings about a Patroni whose stored etcd login may not work.
 
 Such a Patroni is *unsafe*: when an update invalidates its auth token, it cannot log in again and
-demotes its primary. The update is then refused or *deferred*. A deferred update does only its
-urgent work, which invalidates no token, and then fails. `login_verdicts` makes these decisions.
+demotes its primary. `login_verdicts` decides which are, and `plan.patroni.rule` what follows.
 """
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Rank
-from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
+from etcd_component.plan import recovery
 from etcd_component.plan.delivery import login_verdicts, tokens, verification
-from etcd_component.plan.delivery.login_verdicts import (
-    Patroni,
-    Trial,
-    UpdateVerdict,
-    Verdict,
-    trials_of,
-)
-from etcd_component.plan.delivery.types import Deferral
-from etcd_component.plan.engine.review_scope import advise_on_other_clusters
+from etcd_component.plan.delivery.login_verdicts import Patroni, Trial, Verdict, trials_of
 from etcd_component.plan.observations import LoginsView
-from etcd_component.plan.patroni.instructions import setting_to_accept
+from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.patroni.scope import Scope
 from etcd_component.text.words import join_words
 
 _NEXT_LINE = ".\n  "
-_WITHOUT_PLAN = "To do only the steps that end no token first, update without `--plan`"
+_NO_PAUSE = "A pause alone only postpones the demotion"
 
 
-def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Refuse an update that would invalidate the token of an unsafe Patroni.
-
-    Under a saved plan, also refuse an update that would be deferred. A deferral changes the
-    dependencies of steps, and Pulumi would reject that deviation from the plan.
-    """
-    for plan, seen in _observed_logins(stack):
-        verdict = login_verdicts.judge_update(stack, plan, seen)
-        is_refused = verdict is UpdateVerdict.REFUSE
-        if is_refused or (verdict is UpdateVerdict.DEFER and stack.run.saved_plan):
-            text = Coded(
-                "stored-login-unsafe",
-                "this update makes Patroni in {scopes} log in again, and it demotes its primary if"
-                " that fails",
-                scopes=_join_scope_names(login_verdicts.find_blocking(plan, seen)),
-            )
-            repairs = tokens.repaired_members(stack, plan, seen.down)
-            first = _advise_repair_alone(plan, repairs) if is_refused else [_WITHOUT_PLAN]
-            yield PlanProblem(plan.place, text, _ways_out(stack, plan, seen, *first))
-
-
-def find_deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
-    """Return what the update leaves pending for an unsafe Patroni, and the error it ends with."""
+def objections(stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps) -> Iterator[Objection]:
+    """Object to ending the token of a Patroni that is unsafe, or whose server is silent."""
     seen = stack.observed.logins.get(plan.cluster.name, LoginsView())
-    if login_verdicts.judge_update(stack, plan, seen) is not UpdateVerdict.DEFER:
-        return None
-    blocking, repairs = (
-        login_verdicts.find_blocking(plan, seen),
-        tokens.repaired_members(stack, plan, seen.down),
-    )
-    renewed = login_verdicts.renewed_clients(plan, trials_of(blocking))
-    work = {"the repair or removal of": repairs, "a new certificate for": renewed}
-    text = Coded(
-        "stored-login-defers",
-        "this update fails after {work}. Serving voters and users stay as they are, because Patroni"
-        " in {scopes} may be unable to log in again",
-        work=join_words(f"{what} {join_words(names)}" for what, names in work.items() if names),
-        scopes=_join_scope_names(blocking),
-    )
-    # With `--target` or `--exclude`, remove no member here, because only the engine knows which
-    # deletions those options allow.
-    leaving = [e.name for e in plan.leaving if e.name in repairs and not stack.run.is_limited]
-    problem = PlanProblem(plan.place, text, _ways_out(stack, plan, seen))
-    return Deferral(tokens.serving_voters(stack, plan, seen.down), tuple(leaving), problem)
+    if blocking := login_verdicts.find_blocking(plan, seen):
+        text = Coded(
+            "stored-login-unsafe",
+            "this update makes Patroni in {scopes} log in again, and it demotes its primary if"
+            " that fails",
+            scopes=_join_scope_names(blocking),
+        )
+        ways, trials = [_corrections(seen, blocking)], trials_of(blocking)
+        if seen.is_corrected and any(each.login.is_rejected for each in trials):
+            ways.append(_certificate_advice(plan, trials))
+        yield Objection(text, _scopes_of(blocking), [*ways, _NO_PAUSE])
+    if steps.has_ordinary and (silent := login_verdicts.with_verdict(Verdict.SILENT, plan, seen)):
+        text = Coded(
+            "stored-login-silent",
+            "this update makes Patroni in {scopes} log in again, and the login of {members} could"
+            " not be tried",
+            scopes=_join_scope_names(silent),
+            members=join_words(each.member.name for each in silent),
+        )
+        failed = {
+            address: str(verification.failed_visit_obstacle(address, error))
+            for each in silent
+            for address, error in login_verdicts.silent_servers(each.scope, each.member, seen)
+        }
+        ways = verification.merged_lines(failed.items())
+        yield Objection(text, _scopes_of(silent), [*ways, _NO_PAUSE])
 
 
-def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Warn of each Patroni that is unsafe or unknown, and announce a deferral in a preview."""
-    for plan, seen in _observed_logins(stack):
-        if deferred := find_deferral(stack, plan):
-            if stack.run.is_preview:
-                yield replace(deferred.problem, is_warning=True, rank=Rank.URGENT)
-            continue
-        if unsafe := login_verdicts.with_verdict(Verdict.UNSAFE, plan, seen):
-            text = Coded(
-                "stored-login-left",
-                "this update goes on, although Patroni demotes its primary in {scopes} if it"
-                " cannot log in again",
-                scopes=_join_scope_names(unsafe),
-            )
-            advice = by_hand(Action.DECIDE, _corrections(seen, unsafe))
-            yield PlanProblem(plan.place, text, advice, is_warning=True, rank=Rank.URGENT)
-        unknown = login_verdicts.with_verdict(Verdict.UNKNOWN, plan, seen)
-        if seen.skipped or unknown:
-            text = Coded(
-                "stored-login-unchecked",
-                "it was not checked that each Patroni in `hosts` can log in again: {reasons}",
-                reasons=seen.skipped or join("; ", _why_unknown(plan, seen, unknown)),
-            )
-            demotion = "A Patroni whose login fails demotes its primary. "
-            harm = demotion if _is_at_risk(stack, plan) else ""
-            check = Text("{etcd-cluster:status} tries the logins on the servers in `hosts`")
-            advice = by_hand(Action.LOOK, harm + check)
-            rank = Rank.URGENT if harm else Rank.WARNING
-            yield PlanProblem(plan.place, text, advice, is_warning=True, rank=rank, separator=". ")
+def renewed_clients(stack: StackPlan, plan: ClusterPlan) -> list[str]:
+    """Return the clients whose new certificate would let the next update correct Patroni."""
+    seen = stack.observed.logins.get(plan.cluster.name, LoginsView())
+    return login_verdicts.renewed_clients(plan, trials_of(login_verdicts.find_blocking(plan, seen)))
+
+
+def warnings(stack: StackPlan, plan: ClusterPlan) -> Iterator[PlanProblem]:
+    """Warn of each Patroni that is unsafe or unknown, in an update that goes on."""
+    if (seen := stack.observed.logins.get(plan.cluster.name)) is None:
+        return
+    if unsafe := login_verdicts.with_verdict(Verdict.UNSAFE, plan, seen):
+        text = Coded(
+            "stored-login-left",
+            "this update goes on, although Patroni demotes its primary in {scopes} if it cannot"
+            " log in again",
+            scopes=_join_scope_names(unsafe),
+        )
+        advice = by_hand(Action.DECIDE, _corrections(seen, unsafe))
+        yield PlanProblem(plan.place, text, advice, is_warning=True, rank=Rank.URGENT)
+    unknown = login_verdicts.with_verdict(Verdict.UNKNOWN, plan, seen)
+    if not recovery.classify(stack, plan).has_ordinary:
+        unknown += login_verdicts.with_verdict(Verdict.SILENT, plan, seen)
+    if seen.skipped or unknown:
+        text = Coded(
+            "stored-login-unchecked",
+            "it was not checked that each Patroni in `hosts` can log in again: {reasons}",
+            reasons=seen.skipped or join("; ", _why_unknown(plan, seen, unknown)),
+        )
+        demotion = "A Patroni whose login fails demotes its primary. "
+        harm = demotion if _is_at_risk(stack, plan) else ""
+        check = Text("{etcd-cluster:status} tries the logins on the servers in `hosts`")
+        advice = by_hand(Action.LOOK, harm + check)
+        rank = Rank.URGENT if harm else Rank.WARNING
+        yield PlanProblem(plan.place, text, advice, is_warning=True, rank=rank, separator=". ")
 
 
 def fault(trial: Trial) -> str:
@@ -126,25 +108,12 @@ def _is_at_risk(stack: StackPlan, plan: ClusterPlan) -> bool:
     return tokens.may_end(stack, plan) and not (plan.restore or stack.configuration.unknown)
 
 
-def _observed_logins(stack: StackPlan) -> list[tuple[ClusterPlan, LoginsView]]:
-    return [(stack.cluster(name), seen) for name, seen in stack.observed.logins.items()]
+def _scopes_of(patronis: list[Patroni]) -> list[Scope]:
+    return [*dict.fromkeys(each.scope for each in patronis)]
 
 
 def _join_scope_names(patronis: list[Patroni]) -> str:
     return join_words(sorted({each.scope.name for each in patronis}))
-
-
-def _ways_out(stack: StackPlan, plan: ClusterPlan, seen: LoginsView, *more: str) -> Remedy:
-    blocking = login_verdicts.find_blocking(plan, seen)
-    lines = [_corrections(seen, blocking)]
-    trials = trials_of(blocking)
-    if seen.is_corrected and any(each.login.is_rejected for each in trials):
-        lines.append(_certificate_advice(plan, trials))
-    scopes = sorted({each.scope.name for each in blocking})
-    accept = setting_to_accept(scopes, plan.cluster.settings.accept_demotion)
-    last = "A pause alone only postpones the demotion. To accept the demotion, set " + accept
-    lines += [*more, *advise_on_other_clusters(stack, plan), last]
-    return by_hand(Action.DECIDE, join(_NEXT_LINE, lines))
 
 
 def _certificate_advice(plan: ClusterPlan, trials: list[Trial]) -> str:
@@ -161,28 +130,6 @@ def _certificate_advice(plan: ClusterPlan, trials: list[Trial]) -> str:
         "If the client needs a new certificate, raise its `cert_generation` and run {up} twice",
         up=UP,
     )
-
-
-def _advise_repair_alone(plan: ClusterPlan, names: list[str]) -> Iterator[Remedy]:
-    """Name the edit that repairs these members and ends no token."""
-    if names:
-        yield Remedy(
-            "To deal with {names} first, {edits}, {undo}, and run {up}",
-            names=join_words(names),
-            edits=join(", ", (_repairing_edit(plan, name) for name in names)),
-            undo=Manual(Action.UNDO_EDIT, "undo all other changes"),
-            up=UP,
-        )
-
-
-def _repairing_edit(plan: ClusterPlan, name: str) -> str:
-    member = plan.members.get(name)
-    if member is None or member.instance.lost:
-        return f"keep the removal of {name}"
-    if member.rejoins or member.repairs or member.is_moving or member in plan.joining:
-        return Text("keep your edit of the {host} of {name}", name=name)
-    repair = Edit("etcd_repair", EditKind.RAISE, name)
-    return Remedy("raise {repair} on the {host} of {name}", repair=repair, name=name)
 
 
 def _corrections(seen: LoginsView, unsafe: list[Patroni]) -> str:

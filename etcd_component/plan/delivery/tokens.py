@@ -4,32 +4,30 @@ A client whose token ends must log in again. The parameter `down` always names t
 not serve. A *rollout* is the step that restarts a member to apply new files.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection
 
-from etcd_component.etcd_api.members import CORRUPT, NOSPACE
 from etcd_component.model import resource_names
 from etcd_component.plan.access.users import is_half_applied
 from etcd_component.plan.engine.replace_option import replaced_members, replaced_resources
-from etcd_component.plan.machines.unreachable import may_raise_quota
 from etcd_component.plan.patroni.logins import edits_users
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan, names_of
-from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.state.records.machine import Counters
 
 
 def may_end(stack: StackPlan, plan: ClusterPlan, down: Collection[str] = ()) -> bool:
     """Return whether the update may end a client's token.
 
-    It may if a serving voter stops, an adoption runs, or a user or role changes.
+    It may if a serving voter stops, a restore or an adoption runs, or a user or role changes.
     """
     voters = _disrupted_members(stack, plan) & serving_voters(stack, plan, down)
-    return bool(voters or plan.adopting or _changes_users(stack, plan))
+    return bool(voters or plan.restore or plan.adopting or changes_users(stack, plan))
 
 
 def stopping_voters(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[str]:
     """Return the serving voters that are certain to stop, except for a repair or a rejoin."""
     kept = plan.members_to(MemberAction.KEEP)
     names = {
+        *names_of(kept if plan.restore else ()),
         *names_of(each for each in kept if each.restarts or each.repeats_rollout or each.is_moving),
         *names_of(plan.members_to(MemberAction.ADOPT)),
         *names_of(plan.leaving),
@@ -77,17 +75,6 @@ def recovers_cluster(plan: ClusterPlan) -> bool:
     return bool(
         plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
     )
-
-
-def is_cure(
-    plan: ClusterPlan, alarms: Collection[str] | None, members: Sequence[ObservedMember]
-) -> bool:
-    """Return whether the update may clear an alarm that stops writes.
-
-    `alarms` is None if they are unknown, and then any alarm is assumed.
-    """
-    cures = {NOSPACE: may_raise_quota(plan, members), CORRUPT: bool(plan.rejoining)}
-    return any(cures.get(kind) for kind in (cures if alarms is None else alarms))
 
 
 def idle_rollouts(stack: StackPlan, plan: ClusterPlan) -> list[MemberPlan]:
@@ -166,7 +153,7 @@ def _is_repaired(plan: ClusterPlan, member: MemberPlan) -> bool:
     return member.instance.repair > (rollout.counters.repair if rollout else 0)
 
 
-def _changes_users(stack: StackPlan, plan: ClusterPlan) -> bool:
+def changes_users(stack: StackPlan, plan: ClusterPlan) -> bool:
     """Return whether the update changes any user or role, or Pulumi replaces one.
 
     Each change invalidates all signed tokens. With a simple token, a request that overlaps the

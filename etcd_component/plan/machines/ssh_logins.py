@@ -8,14 +8,10 @@ from etcd_component.model.errors import mask_secret
 from etcd_component.model.resource_names import MONITOR, monitor_on
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
-from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.diagnosis.failures import Kind
 from etcd_component.text.words import join_words
 
-_RECOVERIES = frozenset(
-    {Operation.RESTORE, Operation.REMOVE_LOST, Operation.REJOIN, Operation.RAISE_QUOTA}
-)
 _CERTAIN = frozenset({Kind.HOST_KEY, Kind.SUDO})
 """The kinds of failure at which the update's steps are certain to fail too.
 
@@ -28,7 +24,7 @@ _CERTAIN_WITH_OPENSSH = _CERTAIN | {Kind.DENIED}
 def check_failed(plan: StackPlan) -> Iterator[PlanProblem]:
     """Refuse a login that is certain to end the update, and warn of the other failed ones."""
     may_refuse = plan.run.needs_all_steps and not plan.run.has_prerequisites
-    essential = _recovering_members(plan) if is_recovery(plan) else {*plan.configuration.nodes}
+    essential = _recovering_members(plan) if may_recover(plan) else {*plan.configuration.nodes}
     failures = plan.observed.refused_logins
     logins = {name: plan.configuration.nodes[name].login for name in failures}
 
@@ -79,12 +75,9 @@ def _is_new(plan: StackPlan, name: str) -> bool:
     return plan.previous.available and not plan.previous.machine(owner).is_claimed
 
 
-def is_recovery(stack: StackPlan) -> bool:
-    """Return whether the update recovers a cluster, which must not wait for another machine."""
-    for plan in stack.clusters:
-        if _RECOVERIES & ({each.operation for each in plan.operations} | plan.previous.under_way):
-            return True
-    return bool(_recovering_members(stack))
+def may_recover(stack: StackPlan) -> bool:
+    """Return whether the update may recover a cluster, and so must not wait for another machine."""
+    return any(plan.may_recover for plan in stack.clusters)
 
 
 def _recovering_members(stack: StackPlan) -> set[str]:
@@ -92,5 +85,5 @@ def _recovering_members(stack: StackPlan) -> set[str]:
         each.name
         for plan in stack.clusters
         for each in plan.present
-        if plan.restore or each.repairs or each.rejoins
+        if plan.restore or each.repairs or each.rejoins or each.is_moving
     }

@@ -81,7 +81,7 @@ def _only_warns(plan: StackPlan) -> bool:
     preview would stop those steps too, so a preview only warns in a recovery, or if the run need
     not complete all steps.
     """
-    return plan.run.is_preview and (ssh_logins.is_recovery(plan) or not plan.run.needs_all_steps)
+    return plan.run.is_preview and (ssh_logins.may_recover(plan) or not plan.run.needs_all_steps)
 
 
 def _describe_machine(login: Login) -> str:

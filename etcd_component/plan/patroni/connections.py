@@ -20,15 +20,21 @@ from etcd_component.shared.values.parsing import value_in
 
 
 def risks(
-    plan: ClusterPlan, commands: ClientCommands, *, is_delivered: bool = False
+    plan: ClusterPlan,
+    commands: ClientCommands,
+    *,
+    is_delivered: bool = False,
+    is_recovery: bool = False,
 ) -> Iterator[Risk]:
     """Yield the ways in which this edit may cut off Patroni, whatever its scope.
 
     `is_delivered` means that the update writes the scope's files on its servers. The changes of CAs
-    are then left out, because `early_edits` checks them on those servers.
+    are then left out, because `early_edits` checks them on those servers. In the recovery of a
+    whole cluster, new endpoints are part of that recovery, and so are left out too.
     """
     needs, settings = {each.need for each in plan.client_needs}, plan.cluster.settings
-    yield from _endpoint_risks(plan, commands, is_delivered=is_delivered)
+    if not is_recovery:
+        yield from _endpoint_risks(plan, commands, is_delivered=is_delivered)
     if table.NEW_SIGNER in needs and not is_delivered:
         check = must_show(database_servers.trusted_cas_command(), _ca_name(plan, settings.signer))
         yield Possible(

@@ -4,32 +4,33 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from etcd_component.advice.clients import MAY_DEMOTE, PATRONI
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join
+from etcd_component.plan import recovery
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.delivery import coverage, early_edits, lockouts
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import connections, logins, settings
+from etcd_component.plan.patroni import connections, logins, settings, unread_keys
 from etcd_component.plan.patroni.instructions import (
     Instructions,
+    name_scopes,
     note_blocked_recovery,
+    note_late_pause,
     setting_to_accept,
 )
-from etcd_component.plan.patroni.risk import Certain, Possible, Risk
+from etcd_component.plan.patroni.risk import Certain, Objection, Possible, Risk
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.text.words import join_words, some_of
+from etcd_component.text.words import join_words
 
 _NEXT_LINE = ".\n  "
-_MOST_NAMES = 8
 _NO_DELETION = frozenset({Operation.DESTROY, Operation.SHRINK, Operation.ADOPTION})
 """The operations during which an undeclared cluster does not count as a new deletion.
 
@@ -38,19 +39,12 @@ a deletion only returns the cluster to the tool that ran it before.
 """
 
 
-def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
-    """Return whether Patroni's keys in etcd must be read, for a refusal or a warning."""
+def judges_edit(plan: ClusterPlan) -> bool:
+    """Return whether the edit itself may cut Patroni off, apart from the restarts that it needs."""
     if plan.mode is Mode.CREATE:
         return False
-    if _recovers_cluster(plan):
-        # A recovery must not be delayed, so do not read the keys for it. The exception is the
-        # preview of a restore, which needs the keys to decide whether to advise a pause.
-        may_pause = any(PATRONI in each.kinds for each in plan.client_needs)
-        return is_preview and may_pause and bool(plan.restore and not plan.restore.wanted.survivor)
-    # A plain restart is never refused, so a preview reads the keys for it only if a Patroni is
-    # declared.
-    if plan.restarting and (declares_patroni(plan) or not is_preview):
-        return True
+    if recovery.is_certain(plan):
+        return settings.may_matter(plan) or recovery.is_access_edit(plan)
     return (
         logins.may_change(plan)
         or lockouts.are_predicted(plan)
@@ -62,7 +56,7 @@ def needs_keys(plan: ClusterPlan, *, is_preview: bool) -> bool:
 def is_judged(stack: StackPlan, plan: ClusterPlan) -> bool:
     """Return whether these checks cover all scopes, so that general advice can be left out."""
     seen = stack.observed.patroni.get(plan.cluster.name)
-    if seen is None or seen.reading.doubt or _recovers_cluster(plan):
+    if seen is None or seen.reading.doubt or plan.may_recover_cluster:
         return False
     return 0 < len(seen.live) == len(seen.reading.scopes)
 
@@ -89,38 +83,72 @@ def refuse_certain(stack: StackPlan) -> Iterator[PlanProblem]:
                 yield _too_early_refusal(plan, risk, exposed)
 
 
+def objections_to_pending_settings(
+    stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps
+) -> Iterator[Objection]:
+    """Object to restarts that may load a harmful setting or release of an earlier update.
+
+    `refuse_certain` lets such an update pass, because it may only repair a member.
+    """
+    seen = stack.observed.patroni.get(plan.cluster.name)
+    if seen is None or not steps.stopping:
+        return
+    found: dict[Certain, list[Scope]] = defaultdict(list)
+    for scope in seen.live:
+        for risk in settings.risks(plan, seen, scope):
+            if isinstance(risk, Certain) and risk.has_begun and not scope.stays_paused:
+                found[risk].append(scope)
+    for risk, scopes in found.items():
+        ways = [*Instructions(stack, plan).ways_around(risk, scopes), *note_late_pause(scopes)]
+        yield Objection(_describe_certain(risk, scopes), scopes, ways)
+
+
 def refuse_deletion_in_use(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Refuse to delete a cluster while a scope depends on it."""
+    """Refuse to delete a cluster while a scope depends on it, or may do so unseen.
+
+    A cluster without a quorum serves no Patroni, so its deletion only gets a warning.
+    """
     for record in deleted_clusters(stack):
-        seen = stack.observed.patroni.get(record.name)
-        accepted = record.declared.get("accept_demotion", ())
-        exposed = [
-            each
-            for each in (seen.live if seen else ())
-            if not (each.stays_paused or is_accepted(each.prefix, accepted))
-        ]
-        if exposed:
-            advice = Text(
-                "first stop Patroni, or pause and move it as `etcd-cluster help move-patroni` says."
-                " To accept the demotion, declare the cluster with {accept} for one more update",
-                accept=setting_to_accept((each.name for each in exposed), accepted),
+        if (seen := stack.observed.patroni.get(record.name)) is None:
+            continue
+        place, accepted = f"cluster {record.name}", record.declared.get("accept_demotion", ())
+        in_use = [each for each in seen.live if not each.stays_paused]
+        if seen.is_unread and not seen.write_obstacle:
+            prefixes = unread_keys.recorded_prefixes(record)
+            in_use = unread_keys.expected_scopes(seen.reading, prefixes)
+        if exposed := [each for each in in_use if not is_accepted(each.prefix, accepted)]:
+            way = (
+                "first stop Patroni, or pause and move it as `etcd-cluster help move-patroni` says"
             )
             text = Coded(
                 "deletion-demotes-primary",
                 "{demotes}, because the cluster is deleted",
                 demotes=_describe_demotion(exposed),
             )
-            yield PlanProblem(f"cluster {record.name}", text, by_hand(Action.UNDO_EDIT, advice))
-        elif seen and (doubt := seen.reading.doubt):
+            if seen.is_unread:
+                way = unread_keys.FIND_CAUSE
+                text = Coded(
+                    "deletion-with-unread-keys",
+                    "it is deleted, but Patroni in {scopes} may still use it, and its keys cannot"
+                    " be read: {doubt}",
+                    scopes=name_scopes(exposed),
+                    doubt=seen.reading.doubt,
+                )
+            advice = Text(
+                "{way}. To accept the demotion, declare the cluster with {accept} for one more"
+                " update",
+                way=way,
+                accept=setting_to_accept((each.name for each in exposed), accepted),
+            )
+            yield PlanProblem(place, text, by_hand(Action.UNDO_EDIT, advice))
+        elif doubt := seen.reading.doubt:
             text = Coded(
                 "deletion-may-demote-primary",
                 "it is deleted, and whether Patroni still uses it is unknown: {doubt}",
                 doubt=doubt,
             )
             check = by_hand(Action.DECIDE, "make sure that none does, or it loses its primary")
-            yield PlanProblem(
-                f"cluster {record.name}", text, check, is_warning=True, rank=Rank.URGENT
-            )
+            yield PlanProblem(place, text, check, is_warning=True, rank=Rank.URGENT)
 
 
 def warn_of_possible(stack: StackPlan) -> Iterator[PlanProblem]:
@@ -138,36 +166,19 @@ def warn_of_unjudged(stack: StackPlan) -> Iterator[PlanProblem]:
     for plan in stack.clusters:
         seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
         if declares_patroni(plan) and not seen.live:
-            for risk in settings.election_risks(plan, Scope("")):
-                text = Coded(
-                    "demotion-with-default-times",
-                    "with its default times, Patroni demotes its primary if {condition}",
-                    condition=risk.condition,
-                )
-                yield _warning(
-                    plan,
-                    text,
-                    join(_NEXT_LINE, Instructions(stack, plan).how_to_rule_out(risk, ())),
-                )
-        reading = seen.reading
-        may_demote = any(
-            each.need in MAY_DEMOTE
-            and (each.by_hand or not all(s.is_by_hand for s in each.need.before))
-            for each in plan.client_needs
-        )
-        if reading.error or reading.is_stale:
-            if may_demote and (declares_patroni(plan) or reading.scopes or reading.skipped):
-                text = Coded(
-                    "patroni-keys-unread",
-                    "this edit was not checked against Patroni's keys: {doubt}",
-                    doubt=reading.doubt,
-                )
-                yield _warning(plan, text, "Take the steps for clients yourself")
-        elif reading.skipped:
+            for risk in settings.election_risks(plan, seen, Scope("")):
+                if not risk.has_begun:
+                    text = Coded(
+                        "demotion-with-default-times",
+                        "with its default times, Patroni demotes its primary because {cause}",
+                        cause=risk.cause,
+                    )
+                    yield _warning(plan, text, Text("Once it runs, {fix}", fix=risk.repair))
+        if seen.reading.skipped and not seen.is_unread:
             text = Coded(
                 "patroni-keys-partly-read",
                 "this edit was not checked against all of Patroni's keys: {doubt}",
-                doubt=reading.doubt,
+                doubt=seen.reading.doubt,
             )
             advice = Text(
                 "A scope that {etcd-cluster:status --all-scopes} lacks may lose its primary"
@@ -177,8 +188,7 @@ def warn_of_unjudged(stack: StackPlan) -> Iterator[PlanProblem]:
 
 def declares_patroni(plan: ClusterPlan) -> bool:
     """Return whether the cluster has a client of kind `patroni` before or after the update."""
-    former = plan.previous.declared.get("clients", {}).values()
-    return PATRONI in (*former, *(each.kind for each in plan.cluster.settings.clients))
+    return bool(unread_keys.declared_prefixes(plan))
 
 
 def _warning(plan: ClusterPlan, text: Coded, advice: str) -> PlanProblem:
@@ -188,26 +198,27 @@ def _warning(plan: ClusterPlan, text: Coded, advice: str) -> PlanProblem:
     )
 
 
-def _recovers_cluster(plan: ClusterPlan) -> bool:
-    return bool(plan.restore or plan.abandoned_restore or plan.pki.replaces_expired_ca)
-
-
 def _scopes_by_risk(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
     seen, commands = (
         stack.observed.patroni.get(plan.cluster.name),
         ClientCommands.from_plan(stack, plan),
     )
     found: dict[Risk, list[Scope]] = defaultdict(list)
-    if seen and seen.in_use and not _recovers_cluster(plan):
+    if seen and seen.in_use:
+        is_recovery = recovery.recovers_cluster(stack, plan)
         common = {
-            each: [*connections.risks(plan, commands, is_delivered=each)] for each in (False, True)
+            each: [*connections.risks(plan, commands, is_delivered=each, is_recovery=is_recovery)]
+            for each in (False, True)
         }
         servers = early_edits.Evidence(stack, plan)
-        users = logins.Logins(plan, seen, commands, servers) if logins.may_change(plan) else None
+        edits_logins = recovery.is_access_edit(plan) if is_recovery else True
+        users = None
+        if edits_logins and logins.may_change(plan):
+            users = logins.Logins(plan, seen, commands, servers)
         for scope in seen.in_use:
             of_users = users.risks(scope) if users else ()
             of_connections = common[bool(coverage.delivering_clients(plan, scope.prefix))]
-            for risk in (*settings.risks(plan, scope), *of_users, *of_connections):
+            for risk in (*settings.risks(plan, seen, scope), *of_users, *of_connections):
                 if scope.is_live or _ends_hosted_login(risk):
                     found[risk].append(scope)
     return found
@@ -228,15 +239,8 @@ def _refusal(
     plan: ClusterPlan, steps: Instructions, risk: Certain, scopes: Sequence[Scope]
 ) -> PlanProblem:
     lines = steps.ways_around(risk, scopes)
-    late = [name for each in scopes if each.is_paused for name in each.unpaused]
-    if late and not risk.locked_out:
-        lines.append(
-            Coded(
-                "pause-not-on-all-members",
-                "The pause has not reached {names} yet",
-                names=some_of(late, _MOST_NAMES),
-            )
-        )
+    if not risk.locked_out:
+        lines += note_late_pause(scopes)
     return _refusal_with_ways(plan, scopes, _describe_certain(risk, scopes), lines)
 
 
@@ -313,14 +317,8 @@ def _closing_advice(
     if isinstance(risk, Certain) or risk.afterwards is None:
         return None
     left = join(_NEXT_LINE, steps.remaining_steps(risk, scopes))
-    return left and f"{plan.place}: Patroni in " + _name_scopes(scopes) + ": " + left + "."
+    return left and f"{plan.place}: Patroni in " + name_scopes(scopes) + ": " + left + "."
 
 
 def _describe_demotion(scopes: Sequence[Scope]) -> str:
-    return "Patroni demotes its primary in " + _name_scopes(scopes)
-
-
-def _name_scopes(scopes: Sequence[Scope]) -> str:
-    names = some_of((each.name for each in scopes), _MOST_NAMES)
-    noun = "scopes" if scopes[1:] else "scope"
-    return Coded("scopes-at-risk", "{noun} {names}", noun=noun, names=names)
+    return "Patroni demotes its primary in " + name_scopes(scopes)

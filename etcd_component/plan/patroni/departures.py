@@ -35,7 +35,10 @@ def find_all(plan: ClusterPlan) -> Iterator[Departure]:
     ) -> Iterator[Departure]:
         others = {name: node for name, node in voters.items() if name not in going}
         if going and others:
-            is_urgent = _delays_recovery(plan, change)
+            # Members leave after all other steps, so the wait before a removal delays no recovery.
+            is_urgent = change is DepartureKind.LOSS or (
+                plan.pki.replaces_expired_ca and change is not DepartureKind.REMOVAL
+            )
             # Patroni normally knows the endpoints of all founders. When a founder goes, do not rely
             # on that in two cases. In an adopted cluster, Patroni is sure to know only one of them,
             # because the others may have joined just before the adoption. After a restore, a member
@@ -91,16 +94,3 @@ def _founders(plan: ClusterPlan) -> frozenset[str]:
         and not each.move.count
         and (plan.restore_number or each.reports.join.member != "joined")
     )
-
-
-def _delays_recovery(plan: ClusterPlan, change: DepartureKind) -> bool:
-    if change is DepartureKind.REMOVAL:
-        return False  # Members leave after all other steps, so this wait delays no recovery.
-    if plan.pki.replaces_expired_ca:
-        return True
-    if change is DepartureKind.RESTART:
-        return any(each.raises_quota for each in plan.staying)
-    # Lost members are removed, and damaged ones rejoin, after the moves and before the restarts. A
-    # wait before a new endpoint or a loss would hold back those steps, so it delays a recovery if
-    # the update has any of them.
-    return bool(_lost_members(plan) or plan.rejoining)

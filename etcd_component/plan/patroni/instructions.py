@@ -7,15 +7,18 @@ etcd takes no writes.
 import json
 from collections.abc import Iterable, Iterator, Sequence
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
 from etcd_component.advice.text import Text, parameter
 from etcd_component.plan.access.client_commands import name_vip_manager
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.risk import RESUME, Certain, Possible
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.operations.operations import RECOVERIES
+from etcd_component.shared.operations.operations import MAY_RECOVER
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, client_prefix
-from etcd_component.text.words import join_words
+from etcd_component.text.words import join_words, some_of
+
+_MOST_NAMES = 8
 
 
 class Instructions:
@@ -60,6 +63,13 @@ class Instructions:
         if risk.safe_way and not risk.safe_way_pauses:
             lines.append("Or " + pause)
         return [*lines, self._advise_on_patronictl(scopes)]
+
+    def how_to_pause(self, scopes: Sequence[Scope], *alternatives: str) -> list[str]:
+        """Return the steps that take these scopes through an update in a pause."""
+        if self._seen.write_obstacle:
+            return [f"{self._no_pause}, so first end that without this edit"]
+        pause = f"first run `patronictl pause --wait`, and then this update. {RESUME}"
+        return [pause, *note_late_pause(scopes), *alternatives, self._advise_on_patronictl(scopes)]
 
     def steps_in_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:
         """Return the steps that must be taken before the pause ends."""
@@ -111,9 +121,26 @@ class Instructions:
 def note_blocked_recovery(plan: ClusterPlan) -> Iterator[str]:
     """Yield a note if the update has a recovery that could run without the refused edit."""
     if recoveries := [
-        each.operation.noun for each in plan.operations if each.operation in RECOVERIES
+        each.operation.noun for each in plan.operations if each.operation in MAY_RECOVER
     ]:
-        yield f"Without this edit, the {join_words(recoveries)} can go ahead at once"
+        yield f"Without this edit, the {join_words(recoveries)} can go ahead"
+
+
+def note_late_pause(scopes: Sequence[Scope]) -> Iterator[str]:
+    """Yield a note on the members that have not taken up their scope's pause."""
+    if late := [name for each in scopes if each.is_paused for name in each.unpaused]:
+        yield Coded(
+            "pause-not-on-all-members",
+            "The pause has not reached {names} yet",
+            names=some_of(late, _MOST_NAMES),
+        )
+
+
+def name_scopes(scopes: Sequence[Scope]) -> str:
+    """Return "scope main", or the same for several scopes."""
+    names = some_of((each.name for each in scopes), _MOST_NAMES)
+    noun = "scopes" if scopes[1:] else "scope"
+    return Coded("scopes-at-risk", "{noun} {names}", noun=noun, names=names)
 
 
 def setting_to_accept(scopes: Iterable[str], accepted: Sequence[str]) -> str:

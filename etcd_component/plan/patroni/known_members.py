@@ -41,7 +41,10 @@ def scopes_to_wait_for(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]
     used = [each for each in reading.scopes if each.servers]
     if used or not (reading.error or reading.skipped):
         return [each for each in used if not is_accepted(each.prefix, settings.accept_demotion)]
-    is_expected = settings.pigsty_paths or any(each.kind == PATRONI for each in settings.clients)
+    declared = [each.permission.key for each in settings.clients if each.kind == PATRONI]
+    is_expected = any(not is_accepted(each, settings.accept_demotion) for each in declared) or (
+        settings.pigsty_paths and not declared
+    )
     return [_UNREAD] if is_expected else []
 
 

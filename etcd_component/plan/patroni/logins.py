@@ -137,6 +137,7 @@ class Logins:
         )
         self._prefixes = {scope.prefix for scope in seen.reading.scopes}
         self._pending, self._has_begun = _users_with_pending_password(plan), finishes_edit(plan)
+        self._changes_root = plan.access.root.changes and not seen.has_new_root_password
         self._before = _rights(seen.users, seen.roles)
         self._after = self._planned_rights() if _applies_users(plan) else self._before
 
@@ -183,7 +184,7 @@ class Logins:
                     " $PATRONICTL_CONFIG_FILE",
                     afterwards="",
                 )
-            if plan.access.root.changes and not is_verified:
+            if self._changes_root and not is_verified:
                 yield self._root_password_risk(scope, staying)
             yield from self._revocation_risks(scope, writers)
 
@@ -204,7 +205,7 @@ class Logins:
         # Leave out revoked certificates, because `early_edits` checks which certificates the
         # servers have.
         ending = {name: loss for name, loss in lost.items() if loss is not _Loss.CERTIFICATE}
-        if plan.access.root.changes:
+        if self._changes_root:
             ending[ROOT] = _Loss.PASSWORD
         if not (cut_off := sorted((user, server) for user, server in in_use if user in ending)):
             return None

@@ -1,7 +1,11 @@
 """Risks: how an update may cost a scope its primary, and what to do about it."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
+
+from etcd_component.advice.codes import Coded
+from etcd_component.shared.patroni.scope import Scope
 
 COPY_FIRST: Final = (
     "Otherwise first install its current files, as `etcd-cluster help connect-clients` says. If"
@@ -74,3 +78,15 @@ class Possible:
 
 
 Risk = Certain | Possible
+
+
+@dataclass(frozen=True, slots=True)
+class Objection:
+    """Why an update must not stop a serving voter, or change a login. See `rule`."""
+
+    text: Coded
+    """A clause that says what the update would do to Patroni."""
+    scopes: Sequence[Scope]
+    """The scopes at risk, including those whose demotion is accepted."""
+    ways: Sequence[str]
+    """How to mend the cause, or to pause Patroni if that helps. Each lacks its full stop."""

@@ -1,6 +1,7 @@
 """The etcd versions, timeouts and limits that may make Patroni demote a primary."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
+from enum import Enum, auto
 from typing import Final
 
 from etcd_component.advice import database_servers
@@ -8,11 +9,12 @@ from etcd_component.advice.clients import AUTHENTICATION, FIXED_PATRONI, STRICTE
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import lists_members_without_login
+from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import logins
 from etcd_component.plan.patroni.risk import RESUME, Certain, Possible, Risk
 from etcd_component.plan.types import ClusterPlan, Mode
 from etcd_component.shared.patroni import compatibility
-from etcd_component.shared.patroni.scope import Scope
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.values.parsing import value_in
 from etcd_component.text.words import join_words
 
@@ -20,8 +22,6 @@ _UPDATE = (
     f"update Patroni to {FIXED_PATRONI} on each database server;"
     f" {database_servers.advise_activation('restart')}"
 )
-_SPARE_VOTER: Final = 3
-"""The smallest number of voters that keeps a quorum while one of them restarts."""
 _LIMITS: Final[Mapping[str, tuple[range, str]]] = {
     # Patroni moves the leader's key to a new lease with a nested transaction, which a limit below 2
     # rejects.
@@ -33,58 +33,59 @@ _LIMITS: Final[Mapping[str, tuple[range, str]]] = {
     "bcrypt-cost": (range(15, 32), "makes its logins time out"),
 }
 """The values of each etcd option that harm Patroni, and their effect as a clause."""
+_DEFAULT_TIMEOUT: Final = 1000
+"""etcd's own election timeout in milliseconds, which an adopted member may run with."""
+
+
+class _Change(Enum):
+    """How a member gets the declared value of a setting."""
+
+    NEW = auto()
+    PENDING = auto()
+    """An interrupted update has installed the value, and the member may still run without it."""
 
 
 def may_matter(plan: ClusterPlan) -> bool:
     """Return whether an edit of the settings may harm a scope that is healthy now."""
-    return bool(_gets_stricter(plan) or _elects_slower(plan) or [*_limit_risks(plan)])
+    seen = PatroniView(ScopesReading())
+    limits = any(not each.has_begun for each in _limit_risks(plan, seen))
+    return _gets_stricter(plan) or _compare_timeout(plan, seen) is _Change.NEW or limits
 
 
-def risks(plan: ClusterPlan, scope: Scope) -> Iterator[Risk]:
-    """Yield what the settings and the restarts of the update mean for a scope."""
+def risks(plan: ClusterPlan, seen: PatroniView, scope: Scope) -> Iterator[Risk]:
+    """Yield what the release and the settings of the update mean for a scope."""
     yield from _release_risks(plan, scope)
-    yield from _limit_risks(plan)
-    yield from election_risks(plan, scope)
-    yield from _restart_risks(plan, scope)
+    yield from _limit_risks(plan, seen)
+    yield from election_risks(plan, seen, scope)
 
 
-def election_risks(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
+def has_new_risk(plan: ClusterPlan, seen: PatroniView, scope: Scope) -> bool:
+    """Return whether this edit, and not an earlier one, sets a value that cuts a scope off."""
+    found = (*_limit_risks(plan, seen), *election_risks(plan, seen, scope))
+    return any(not each.has_begun for each in found)
+
+
+def election_risks(plan: ClusterPlan, seen: PatroniView, scope: Scope) -> Iterator[Certain]:
     """Yield a risk if a raised election timeout lets an election outlast Patroni's timeouts."""
     settings = plan.cluster.settings
     times = compatibility.Times(scope.ttl, scope.loop_wait, scope.retry_timeout)
     seconds = compatibility.election_seconds(settings.election_timeout)
     needed = compatibility.times_to_outlast(seconds, times)
-    unless = " while a replica does not answer" if scope.is_failsafe else ""
-    if needed and _elects_slower(plan):
-        yield Possible(
+    if needed and (change := _compare_timeout(plan, seen)):
+        repair = f"run `{needed.command}` on a database server"
+        yield Certain(
             Coded(
                 "election-outlasts-retry-timeout",
-                "etcd's leader fails{unless}, because with {etcd_election_timeout:{timeout}} an"
-                " election can take {seconds} s, and its `retry_timeout` is {retry} s",
-                unless=unless,
+                "its `retry_timeout` is {retry} s, and with {etcd_election_timeout:{timeout}} an"
+                " election in etcd can take {seconds} s",
                 timeout=settings.election_timeout,
                 seconds=seconds,
                 retry=times.tolerated_outage,
             ),
-            f"First run `{needed.command}` on a database server, or choose a shorter timeout",
-            needs_writes=True,
-        )
-
-
-def _restart_risks(plan: ClusterPlan, scope: Scope) -> Iterator[Possible]:
-    restarts_voter = plan.adopting or any(not each.instance.learner for each in plan.restarting)
-    is_covered = scope.is_failsafe or scope.has_pause
-    if restarts_voter and len(plan.cluster.voters) < _SPARE_VOTER and not is_covered:
-        yield Possible(
-            Coded(
-                "restart-outlasts-retry-timeout",
-                "a restart takes longer than its `retry_timeout` of {retry} s, because etcd has no"
-                " voter to spare",
-                retry=scope.retry_timeout,
-            ),
-            "Run `patronictl pause --wait` before the update, and `patronictl resume` after it",
-            needs_writes=True,
-            afterwards="if you have paused it, run `patronictl resume`",
+            repair,
+            f"choose a shorter timeout, or first {repair}",
+            has_begun=change is _Change.PENDING,
+            safe_way_pauses=True,
         )
 
 
@@ -147,19 +148,21 @@ def _has_begun(plan: ClusterPlan) -> bool:
     return not all(lists_members_without_login(s.version) for s in steps if s and s.version)
 
 
-def _elects_slower(plan: ClusterPlan) -> bool:
+def _compare_timeout(plan: ClusterPlan, seen: PatroniView) -> _Change | None:
     wanted = plan.cluster.settings.election_timeout
-    return any(
-        not each.isdecimal() or int(each) < wanted
-        for each in _running_values(plan, "election-timeout")
-    )
+
+    def is_shorter(value: str) -> bool:
+        return (int(value) if value.isdecimal() else _DEFAULT_TIMEOUT) < wanted
+
+    return _compare(plan, seen, "election-timeout", is_shorter)
 
 
-def _limit_risks(plan: ClusterPlan) -> Iterator[Possible]:
+def _limit_risks(plan: ClusterPlan, seen: PatroniView) -> Iterator[Certain]:
     for key, (harmful, effect) in _LIMITS.items():
         value = plan.cluster.settings.options.get(key, -1)
-        if value in harmful and _running_values(plan, key) - {str(value)}:
-            yield Possible(
+        if value in harmful and (change := _compare(plan, seen, key, str(value).__ne__)):
+            delete = Text("delete `{key}` from {etcd_options}", key=key)
+            yield Certain(
                 Coded(
                     "option-limits-patroni",
                     "`{key}: {value}` {effect}",
@@ -168,16 +171,27 @@ def _limit_risks(plan: ClusterPlan) -> Iterator[Possible]:
                     effect=effect,
                 ),
                 Text(
-                    "Delete that from {etcd_options}, or try it during a pause, and read {log}",
+                    "read {log}, and if Patroni has errors, {delete} and run {pulumi:up}",
                     log=database_servers.LOG,
+                    delete=delete,
                 ),
-                needs_writes=True,
+                delete,
+                has_begun=change is _Change.PENDING,
             )
 
 
-def _running_values(plan: ClusterPlan, key: str) -> set[str]:
-    """Return the values that the restarting members have for a key. An unknown one is empty."""
-    if plan.mode is not Mode.UPDATE:
-        return {""}
-    records = (plan.previous.instance(each.name) for each in plan.restarting)
-    return {"" if each.has_other_files else value_in(each.etcd_config, key) for each in records}
+def _compare(
+    plan: ClusterPlan, seen: PatroniView, key: str, is_milder: Callable[[str], bool]
+) -> _Change | None:
+    """Return whether a member gets a harsher value for a key; None if none does.
+
+    `is_milder` gets a member's present value, which is empty if the key is not set.
+    """
+    if plan.mode is Mode.CREATE:
+        return _Change.NEW
+    records = [plan.previous.instance(each.name) for each in plan.staying]
+    present = [value_in(each.etcd_config, key) for each in records if each.etcd_config]
+    if any(map(is_milder, [*present, *(each.get(key, "") for each in seen.adopted_settings)])):
+        return _Change.NEW
+    is_unknown = any(each.has_other_files or not each.etcd_config for each in records)
+    return _Change.PENDING if is_unknown else None

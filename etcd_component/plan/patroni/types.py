@@ -33,9 +33,9 @@ class Departure:
     arriving: frozenset[str]
     """The members that begin to serve at a new endpoint earlier in the same update."""
     delays_recovery: bool
-    """Waiting for Patroni would hold back a step that ends an outage or restores a spare voter.
+    """The departure is a recovery, whatever the members answer. The update then does not wait.
 
-    The update then does not wait.
+    Other departures are recoveries if the members that go do not serve, or the database is full.
     """
 
 

@@ -22,10 +22,7 @@ def build_plan(plan: ClusterPlan) -> TrustChange:
     stopped, so return no voter for it. Nor must the revert of a half-done update be stopped at a
     restart, so `at_restart` is empty then.
     """
-    is_recovery = (
-        plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
-    )
-    if plan.mode is not Mode.UPDATE or is_recovery:
+    if plan.mode is not Mode.UPDATE or plan.may_recover_cluster:
         return TrustChange()
     voters = [each for each in plan.members_to(MemberAction.KEEP) if not each.instance.learner]
     # Skip the voters that rejoin or move, because they may need their new certificate before they

@@ -11,7 +11,7 @@ from functools import partial
 from etcd_component.observe.clients import stored_logins
 from etcd_component.observe.nodes import last_sound_data
 from etcd_component.plan.delivery.login_verdicts import trials_to_correct
-from etcd_component.plan.delivery.stored_logins import find_deferral
+from etcd_component.plan.patroni.rule import find_deferral
 from etcd_component.plan.types import StackPlan
 from etcd_component.resources.delivery import before_steps
 
@@ -34,7 +34,7 @@ def correct_logins(stack: StackPlan) -> StackPlan:
 
 
 def _defer_unsafe_steps(stack: StackPlan) -> StackPlan:
-    """Defer the steps that are unsafe because a login still fails."""
+    """Defer the steps that are still unsafe for Patroni."""
     clusters = tuple(replace(plan, deferral=find_deferral(stack, plan)) for plan in stack.clusters)
     # An update that defers steps removes the leaving members itself, and ends before the usual
     # checks of deletions. Those checks inspect the data of the remaining members, so inspect it

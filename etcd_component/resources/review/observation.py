@@ -125,7 +125,10 @@ def try_patroni_logins(stack: StackPlan) -> StackPlan:
     if pending:
         # A pending restart stops a voter, which was unknown when Patroni was first observed. So
         # observe it again, because the learners may not have been queried yet.
-        stack = replace(stack, observed=replace(stack.observed, patroni=patroni.observe(stack)))
+        names = {plan.cluster.name for plan in stack.clusters if {*pending} & {*plan.members}}
+        kept = {name: each for name, each in stack.observed.patroni.items() if name not in names}
+        stack = replace(stack, observed=replace(stack.observed, patroni=kept))
+    stack = replace(stack, observed=replace(stack.observed, patroni=patroni.observe(stack)))
     return replace(stack, observed=replace(stack.observed, logins=stored_logins.observe(stack)))
 
 

@@ -20,7 +20,7 @@ def objection(name: str, found: Sequence[Link], voters: int, *, is_recovery: boo
     """Return why the member must not restart, or "" if it could reconnect afterwards.
 
     `found` holds its test connections (links) to the peer ports of the healthy voters.
-    `is_recovery` marks a restart that repairs the cluster, such as one with a higher quota.
+    `is_recovery` marks a restart that brings writes back, by a higher quota under NOSPACE.
 
     - A blocked link prevents the restart. A recovery only needs to reach a quorum of the `voters`.
     - A refused connection counts only if no quorum is reached, because a voter announces a new peer

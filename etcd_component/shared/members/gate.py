@@ -84,6 +84,11 @@ class View:
         """Whether NOSPACE is raised."""
         return any(alarm.kind == NOSPACE for alarm in self.alarms or ())
 
+    @property
+    def is_cure(self) -> bool:
+        """Whether the restart is a recovery, because a higher quota brings writes back."""
+        return self.raises_quota and self.is_full
+
 
 @dataclass(frozen=True)
 class Pass:

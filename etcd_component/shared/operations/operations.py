@@ -125,12 +125,22 @@ DETAILS = (
 `etcd-cluster status` never names them.
 """
 
-RECOVERIES = (Operation.RAISE_QUOTA, Operation.REMOVE_LOST)
-"""The edits that make a cluster accept writes again, or tolerate a voter's failure again."""
+MAY_RECOVER = frozenset(
+    {
+        Operation.RESTORE,
+        Operation.REMOVE_LOST,
+        Operation.REJOIN,
+        Operation.REPAIR,
+        Operation.RAISE_QUOTA,
+        Operation.MOVE,
+    }
+)
+"""The operations that may be needed to bring back a member, writes or the quorum."""
 
 _ONLY_ASKED = (
-    *RECOVERIES,
     *DETAILS,
+    Operation.RAISE_QUOTA,
+    Operation.REMOVE_LOST,
     Operation.PATCH_RELEASE,
     Operation.CERT_LOGINS,
     Operation.REPAIR,

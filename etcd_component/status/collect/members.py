@@ -8,6 +8,7 @@ import socket
 import ssl
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -30,6 +31,8 @@ from etcd_component.etcd_api.errors import (
     WrongPassword,
 )
 from etcd_component.etcd_api.members import (
+    CORRUPT,
+    NOSPACE,
     Alarm,
     Member,
     Membership,
@@ -154,6 +157,14 @@ def query_member(
     with ignoring(UnexpectedAnswer):
         seen = seen.with_versions(parse_versions(version))
     return seen.with_metrics(metrics)
+
+
+def query_alarm(url: str, tls: ssl.SSLContext, dial: Dial) -> str:
+    """Return the kind of the alarm that a member reports without a login; empty without one."""
+    with closing(Connection(url, tls, dial)) as session, ignoring(Unreachable):
+        reason = str(_fetch_json_object(session, "/health", SECONDS).get("reason"))
+        return next((kind for kind in (NOSPACE, CORRUPT) if kind in reason), "")
+    return ""
 
 
 def _fetch_json_object(session: Connection, path: str, seconds: float) -> Mapping[str, Any]:

@@ -30,6 +30,10 @@ class NoRelayError(Unreachable):
         super().__init__("no connection through its node")
 
 
+class RelayedError(Unreachable):
+    """The node has tried the member's port, and could not connect."""
+
+
 def dial(node: SshClient, host: str, port: int, seconds: float) -> socket.socket:
     """Return a TCP connection that the node opens within `seconds`.
 
@@ -65,7 +69,7 @@ def _await_connection(local: socket.socket) -> None:
             line = output.readline(_MAX_LINE).decode(errors="replace")
             _, mark, problem = line.partition(_MARK)
             if problem.strip():
-                raise Unreachable(problem.strip())
+                raise RelayedError(problem.strip())
             if mark:
                 return
     raise NoRelayError

@@ -2,19 +2,21 @@
 
 import contextlib
 import queue
+import socket
 import ssl
 import tempfile
 import threading
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import product
 from pathlib import Path
 
 from etcd_component.advice.text import Text
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.etcd_api.caller import Caller
 from etcd_component.etcd_api.connection import Connection
-from etcd_component.etcd_api.errors import ApiError, Unreachable, WrongPassword
+from etcd_component.etcd_api.errors import ApiError, ConnectionRefused, Unreachable, WrongPassword
 from etcd_component.etcd_api.members import Member, parse_alarms, parse_members
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.io.parallel import for_each
@@ -26,7 +28,7 @@ from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError, WorkstationError
 from etcd_component.ssh.workstation import local_failures
 from etcd_component.status.collect import access, members, relay
-from etcd_component.status.collect.desired import DesiredCluster
+from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 
 _HEAD_START = 0.3
 """The seconds that a connection attempt gets before the next attempt starts in parallel."""
@@ -133,6 +135,45 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
                 dial = partial(relay.dial, client.prepare(login, Path(keys) / own.name))
                 seen = members.query_member(entry.client_url, voter.tls, dial)
         return replace(ObservedMember.from_entry(entry), error=seen.error, version=seen.version)
+
+    def query_voters(self) -> tuple[dict[str, ObservedMember], set[str]]:
+        """Return each voter's status by name, and the kinds of raised alarms, without a login.
+
+        A voter counts as not queried if neither its port nor its node gave any answer. Raises
+        ReportedError if the state's certificate is unusable.
+        """
+        voters = [each for each in self._cluster.members if not each.learner]
+        with (
+            local_failures.translate_errors(local_failures.temporary_directory()),
+            _key_directory() as keys,
+        ):
+            tls = members.client_context(self._cluster, Path(keys))
+            answers = for_each(partial(self._query_voter, tls, Path(keys)), voters)
+        found = {each.name: seen for each, (seen, _) in zip(voters, answers, strict=True)}
+        return found, {alarm for _, alarm in answers if alarm}
+
+    def _query_voter(
+        self, tls: ssl.SSLContext, keys: Path, voter: DesiredMember
+    ) -> tuple[ObservedMember, str]:
+        """Return a voter's status and its alarm, asked directly or else through its node."""
+        routes: list[members.Dial] = [members.dial_directly]
+        if login := self._logins.get(voter.name, voter.login):
+            with ignoring(InspectionError):
+                routes.append(partial(relay.dial, client.prepare(login, keys / voter.name)))
+        is_closed = False
+
+        def dial(route: members.Dial, host: str, port: int, seconds: float) -> socket.socket:
+            nonlocal is_closed
+            try:
+                return route(host, port, seconds)
+            except Unreachable as error:
+                is_closed |= isinstance(error, ConnectionRefused | relay.RelayedError)
+                raise
+
+        for route, url in product(routes, filter(None, (voter.client_url, voter.former_url))):
+            if (seen := members.query_member(url, tls, partial(dial, route))).reached:
+                return seen, "" if seen.error else members.query_alarm(url, tls, route)
+        return ObservedMember(error="its port is closed") if is_closed else ObservedMember(), ""
 
     def _close(self) -> None:
         if self._session:

@@ -142,7 +142,7 @@ def _view_with_reconnect_check(instance: Instance, session: Session) -> View:
     if _is_open(view):
         others = [each for each in view.others or () if each.is_voter]
         healthy = [each.listed for each in others if each.listed and not each.error]
-        reconnect_check.require(instance, healthy, len(others) + 1, is_recovery=view.raises_quota)
+        reconnect_check.require(instance, healthy, len(others) + 1, is_recovery=view.is_cure)
     return view
 
 

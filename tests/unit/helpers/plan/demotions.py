@@ -4,8 +4,9 @@ from dataclasses import replace
 from functools import cache
 
 from etcd_component.model import Client, Permission, Role, User
+from etcd_component.observe.clients import patroni
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import demotions, logins
+from etcd_component.plan.patroni import demotions, logins, rule
 from etcd_component.render.desired_state import cluster_document
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.status.collect import access
@@ -54,7 +55,7 @@ def planned(before, after, *scopes, in_etcd=None, previous=None, **reading):
     """Plan an edit, and observe only what a review would. etcd has the users of `in_etcd`."""
     stack = stack_plan_of(previous or with_real_requests(state(recorded(before))), after)
     (plan,) = stack.clusters
-    if not (plan.adopting or demotions.needs_keys(plan, is_preview=False)):
+    if not (plan.adopting or patroni._needs_keys(stack, plan)):
         return stack
     view = PatroniView(ScopesReading(scopes or (scope(),), **reading))
     if logins.may_change(plan):
@@ -65,7 +66,11 @@ def planned(before, after, *scopes, in_etcd=None, previous=None, **reading):
 
 def problems(stack):
     """Return the refusals, or else the warnings."""
-    return [*demotions.refuse_certain(stack)] or [*demotions.warn_of_possible(stack)]
+    return refusals(stack) or [*demotions.warn_of_possible(stack), *rule.warnings(stack)]
+
+
+def refusals(stack):
+    return [*demotions.refuse_certain(stack)] or [*rule.refusals(stack)]
 
 
 def said(stack):
@@ -73,6 +78,6 @@ def said(stack):
 
 
 def verdict(stack):
-    if any(demotions.refuse_certain(stack)):
+    if refusals(stack):
         return CERTAIN
     return POSSIBLE if said(stack) else HARMLESS

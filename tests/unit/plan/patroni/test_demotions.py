@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from etcd_component.advice.text import render_for_arguments
-from etcd_component.model import Permission, Restore
+from etcd_component.model import Permission
 from etcd_component.model.resource_types import CLUSTER, INSTANCE
 from etcd_component.observe import edit
 from etcd_component.observe.clients import scopes
@@ -46,6 +46,7 @@ from tests.unit.helpers.state.states import NEW, after_update_to
 ROTATED, NEW_PORT = client(password_generation=2), with_all(used(), client_port=2389)
 READ_ONLY = client(permission=Permission("read", "prefix", "/pg/"))
 OLD, RESTART = scope(version="4.0.7"), setting(log_level="warn")
+NARROW_TLS = used(options={"tls-min-version": "TLS1.3"})
 ONE, TWO = client(password="one"), client(password="two")
 
 
@@ -56,8 +57,8 @@ def test_preview_and_update_refuse_and_warn_alike(is_preview):
     ).refusals
     assert str(refusal).endswith('set etcd_accept_demotion: ["main"]')
     assert render_for_arguments(str(refusal)).endswith('set `accept_demotion=["main"]`')
-    slow = in_run(planned(used(), used(election_timeout=15000)), is_preview=is_preview)
-    assert run_stages(slow, CheckStage.ADVICE).warnings[-1] == Code("demotion-possible")
+    narrow = in_run(planned(used(), NARROW_TLS), is_preview=is_preview)
+    assert run_stages(narrow, CheckStage.ADVICE).warnings[-1] == Code("demotion-possible")
 
 
 def test_a_paused_scope_passes_with_the_steps_before_resume():
@@ -89,30 +90,14 @@ def test_only_the_named_scopes_are_accepted():
     assert Code("accept-demotion", setting=setting_for_all) in advice_of(refusal)
 
 
-@pytest.mark.parametrize(
-    ("seen", "reading"),
-    [
-        (scope(servers=()), {}),
-        (scope(servers=(Server("db1", lease_age=25),)), {}),
-        (scope(), {"is_stale": True}),
-    ],
-)
+@pytest.mark.parametrize("seen", [scope(servers=()), scope(servers=(Server("db1", lease_age=25),))])
 @pytest.mark.parametrize("after", [ROTATED, client(name="pg2")])
-def test_without_live_members_or_a_quorum_the_general_warning_stays(after, seen, reading):
-    stack = planned(used(), after, seen, **reading)
+def test_without_live_members_the_general_warning_stays(after, seen):
+    stack = planned(used(), after, seen)
     assert verdict(stack) == HARMLESS
     assert not demotions.is_judged(stack, *stack.clusters)
     shown = notices(*stack.clusters, is_preview=False)
     assert any("demotes its primary" in each.text for each in shown)
-
-
-def test_unreadable_keys_are_named_and_refuse_nothing():
-    seen = {"etcd": PatroniView(ScopesReading(error="no answer"))}
-    stack = run_stages(
-        having_seen(planned(used(), ROTATED), patroni=seen), CheckStage.EDIT, CheckStage.ADVICE
-    )
-    assert not stack.refusals
-    assert stack.warnings[-1].text == "this edit was not checked against Patroni's keys: no answer"
 
 
 @pytest.mark.parametrize("state", [NEW, None])
@@ -132,9 +117,7 @@ def test_a_release_that_was_read_is_not_left_to_the_reader():
 @pytest.mark.parametrize(
     ("before", "after"),
     [
-        (used(), setting(restore=Restore(1, file="a"))(NEW_PORT)),
-        (used(**EXPIRED), used(clients=(), **OTHER)),
-        (used(), used(quota_bytes=2**34)),
+        (used(**EXPIRED), used(**OTHER)),
         (used(), with_instance(used(), 3, lost=True)),
         (used(), with_instance(used(), 3, rejoin=1)),
         (used(), with_all(used(), repair=1)),
@@ -147,7 +130,7 @@ def test_a_recovery_is_not_refused(before, after):
 
 def test_a_recovery_does_not_excuse_another_edit():
     stack = planned(used(), setting(quota_bytes=2**34)(ROTATED))
-    assert "Without this edit, the higher quota can go ahead at once" in said(stack)
+    assert "Without this edit, the higher quota can go ahead" in said(stack)
 
 
 def half_done(before, after):
@@ -167,7 +150,6 @@ def with_outputs_of(old, state):
     ("before", "after", "seen"),
     [
         (used(), NEW_PORT, scope()),
-        (used(version="3.6.8"), used(), OLD),
         (used(), RESTART(ROTATED), scope()),
         (used(), RESTART(READ_ONLY), scope()),
         (used(), client(name="pg2"), scope()),
@@ -185,6 +167,23 @@ def test_a_half_done_update_can_be_finished_or_reverted(before, after, seen):
         for wanted in (after, before):
             stack = planned(before, wanted, seen, previous=state)
             assert verdict(stack) != CERTAIN, (point, said(stack))
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "version"),
+    [
+        (used(version="3.6.8"), used(), "4.0.7"),
+        (used(), used(options={"max-txn-ops": 1}), "4.1.5"),
+        (used(), used(election_timeout=15000), "4.1.5"),
+    ],
+)
+def test_a_half_done_harmful_setting_is_reverted_or_finished_in_a_pause(before, after, version):
+    running, paused = scope(version=version), scope(version=version, paused=True)
+    for point, state in half_done(before, after):
+        assert verdict(planned(before, before, running, previous=state)) != CERTAIN, point
+        assert verdict(planned(before, after, paused, previous=state)) != CERTAIN, point
+        stack = planned(before, after, running, previous=state)
+        assert (verdict(stack) == CERTAIN) == bool(stack.clusters[0].restarting), point
 
 
 NAMESPACE = "readwrite", "prefix", "/pg/"
@@ -278,14 +277,16 @@ def test_keys_are_read_only_where_they_can_matter(monkeypatch):
         stack = in_run(stack_plan_of(after_update_to(before), after), is_preview=True)
         stack = replace(stack, configuration=replace(stack.configuration, unknown=unknown))
         stack = edit.observe(stack, **options)
-        assert verdict(stack) == HARMLESS
+        assert (verdict(stack) == CERTAIN) == bool(
+            stack.observed.patroni and before.settings.clients
+        )
         return bool(stack.observed.patroni)
 
     assert reads(used(), ROTATED)
     assert not reads(used(), ROTATED, may_connect=False)
     assert not reads(used(), ROTATED, unknown=("zone",))
     assert not reads(used(), used())
-    assert not reads(used(clients=()), RESTART(used(clients=())))
+    assert reads(used(clients=()), RESTART(used(clients=())))
 
 
 def test_a_silent_leader_must_show_the_pause_too():
@@ -296,7 +297,7 @@ def test_a_silent_leader_must_show_the_pause_too():
 
 def test_a_warning_counts_many_scopes_and_a_refusal_can_accept_them_all():
     many = [scope(f"s{number}") for number in range(100)]
-    (warning,) = problems(planned(used(), used(election_timeout=15000), *many))
+    (warning,) = problems(planned(used(), NARROW_TLS, *many))
     assert warning == Code("demotion-possible")
     assert warning == Code("scopes-at-risk", names="s0, s1, s2, s3, s4, s5, s6, s7 and 92 more")
     assert said(planned(used(), NEW_PORT, *many)).count("s99") == 1

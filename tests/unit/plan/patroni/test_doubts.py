@@ -18,14 +18,11 @@ SKIPPED, STALE = {"skipped": ("/app/",)}, {"is_stale": True}
 
 
 @pytest.mark.parametrize("before", [used(), cluster(3)])
-@pytest.mark.parametrize(
-    ("reading", "code"), [(SKIPPED, "patroni-keys-partly-read"), (STALE, "patroni-keys-unread")]
-)
-def test_a_doubtful_reading_is_named_and_keeps_the_general_warning(before, reading, code):
-    stack = planned(before, with_all(before, client_port=2389), scope(paused=True), **reading)
+def test_a_partial_reading_is_named_and_keeps_the_general_warning(before):
+    stack = planned(before, with_all(before, client_port=2389), scope(paused=True), **SKIPPED)
     assert not demotions.is_judged(stack, *stack.clusters)
     (warning,) = demotions.warn_of_unjudged(stack)
-    assert warning == Code(code, doubt=ScopesReading(**reading).doubt)
+    assert warning == Code("patroni-keys-partly-read", doubt=ScopesReading(**SKIPPED).doubt)
 
 
 def test_a_scope_that_was_found_is_guarded_after_a_skip():
@@ -34,7 +31,7 @@ def test_a_scope_that_was_found_is_guarded_after_a_skip():
 
 @pytest.mark.parametrize(
     ("reading", "reason"),
-    [(SKIPPED, "below /app/"), (STALE, "no quorum"), ({"error": "timeout"}, "timeout")],
+    [(SKIPPED, "below /app/"), (STALE, "no quorum")],
 )
 def test_a_deletion_that_was_not_judged_is_warned_of(reading, reason):
     stack = stack_plan_of(after_update_to(used()))

@@ -7,7 +7,6 @@ import pytest
 from etcd_component.model import Client, Permission, Restore
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import demotions
 from etcd_component.preview.changes.clients import notices
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.trust_change.outcomes import StopError
@@ -137,8 +136,6 @@ def test_a_full_etcd_is_asked_to_store_nothing(edit):
 )
 def test_a_restore_advises_a_pause_only_where_it_helps(seen, pauses):
     stack = planned(used(), used(restore=Restore(1, "latest")))
-    assert demotions.needs_keys(*stack.clusters, is_preview=True)
-    assert not demotions.needs_keys(*stack.clusters, is_preview=False)
     assert ("patronictl pause" in noticed(stack, seen)) == pauses
     assert "patronictl resume" in noticed(stack, seen)
 

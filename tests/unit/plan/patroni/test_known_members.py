@@ -145,7 +145,6 @@ def test_it_does_not_wait_for_a_scope_that_is_given_up_stopped_or_not_expected()
     ("after", "serving"),
     [
         (with_first(THREE, lost=True), ALL),
-        (of_members(1, 2, 3, **MORE_QUOTA), ALL),
         (EDITS["change of the endpoint"], ALL[1:]),
         (WITHOUT_FIRST, ALL[1:]),
         (WITHOUT_FIRST, ()),
@@ -155,6 +154,10 @@ def test_a_recovery_goes_ahead_with_a_warning(after, serving):
     found = announced(after, second=replace(YOUNG, serving=serving), third=None)
     assert Code("departure-without-wait") in found
     assert waits() not in found
+
+
+def test_a_higher_quota_without_an_alarm_waits_like_any_restart():
+    assert waits() in announced(of_members(1, 2, 3, **MORE_QUOTA), third=None)
 
 
 def test_a_full_database_hurries_a_restart_but_no_removal():

@@ -82,7 +82,7 @@ EDITS = {
     "root beside a client": (POSSIBLE, used(), used(**NEW_ROOT)),
     "authentication with a user": (POSSIBLE, adopted(auth=False), adopted(auth=True)),
     "upgrade, unknown Patroni": (POSSIBLE, used(version="3.6.8"), used(), scope(version="")),
-    "restart, too old before": (POSSIBLE, used(), used(version="3.7.3"), OLD),
+    "restart, too old before": (CERTAIN, used(), used(version="3.7.3"), OLD),
     "signer": (POSSIBLE, cas((1, 2), 1), cas((1, 2), 2)),
     "former CA": (POSSIBLE, cas((1, 2), 2), cas((2,), 2)),
     "unknown certificate": (POSSIBLE, used(), used(revoked=("1f",))),
@@ -90,10 +90,10 @@ EDITS = {
     "names": (POSSIBLE, with_all(used(), cert_names=("lb.example",)), used()),
     "listener": (POSSIBLE, with_all(used(), listen_address="10.9.9.9"), used()),
     "TLS": (POSSIBLE, used(), used(options={"tls-min-version": "TLS1.3"})),
-    "transactions": (POSSIBLE, used(), used(options={"max-txn-ops": 1})),
-    "requests": (POSSIBLE, used(), used(options={"max-request-bytes": 100})),
-    "election": (POSSIBLE, used(), used(election_timeout=15000)),
-    "only member": (POSSIBLE, used(1), used(1, log_level="warn")),
+    "transactions": (CERTAIN, used(), used(options={"max-txn-ops": 1})),
+    "requests": (CERTAIN, used(), used(options={"max-request-bytes": 100})),
+    "election": (CERTAIN, used(), used(election_timeout=15000)),
+    "only member": (CERTAIN, used(1), used(1, log_level="warn")),
     "only member, failsafe": (
         HARMLESS,
         used(1),
@@ -191,10 +191,10 @@ def test_an_edit_of_other_users_takes_back_a_permission_that_was_granted_by_hand
     assert verdict(planned(*edit, in_etcd=used())) == CERTAIN
 
 
-@pytest.mark.parametrize(("expected", "former"), [(CERTAIN, "3.6.4"), (POSSIBLE, "")])
-def test_an_adoption_is_refused_only_if_its_upgrade_outdates_patroni(expected, former):
+@pytest.mark.parametrize("former", ["3.6.4", ""])
+def test_an_adoption_is_refused_only_under_an_outdated_patroni(former):
     model = used(clients=(), adopt="1f", adoption=Adoption("1f", auth=True, upgraded_from=former))
-    assert verdict(planned(AS_ROOT, model, OLD, previous=NEW)) == expected
+    assert verdict(planned(AS_ROOT, model, OLD, previous=NEW)) == CERTAIN
     assert verdict(planned(AS_ROOT, model, previous=NEW)) == HARMLESS
 
 

@@ -9,19 +9,21 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.model import User
+from etcd_component.observe.clients import scopes, voters
 from etcd_component.observe.clients import stored_logins as observer
 from etcd_component.plan.checks import CheckStage, run_stages
-from etcd_component.plan.delivery import stored_logins
 from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import rule
 from etcd_component.plan.types import MemberAction
 from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation
 from etcd_component.resources.review.login_correction import correct_logins
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.delivery import StoredLogin
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.pki import CertificateRecord
-from etcd_component.status.collect import nodes
+from etcd_component.status.collect import nodes, stored_scopes
 from tests.unit.helpers.clients.simulated_servers import (
     MAIN,
     PREFIX,
@@ -29,6 +31,7 @@ from tests.unit.helpers.clients.simulated_servers import (
     World,
 )
 from tests.unit.helpers.codes import Code
+from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.state.exported import with_client_certificates
@@ -37,6 +40,7 @@ from tests.unit.helpers.state.half_done import exported
 CLIENT = replace(MAIN, password="old")
 RIGHT, WRONG = ("main", "old"), ("main", "outdated")
 REFUSED = [Code("stored-login-unsafe")]
+SILENT, UNREAD = [Code("stored-login-silent")], [Code("patroni-keys-unread")]
 LEFT, UNCHECKED = [Code("stored-login-left")], [Code("stored-login-unchecked")]
 RESTART, QUOTA = {"election_timeout": 2000}, {"quota_bytes": 2**34}
 SIGNED = {"auth_token": "jwt", "users": (User("app", ()), User("tool", (), password="given"))}
@@ -109,10 +113,21 @@ class Servers(World):
             report = replace(report, **self.report)
         return replace(report, stored_logins=(login,))
 
+    def view(self):
+        """Return the keys with the failsafe mode on, so that only a login can stop an update."""
+        found = tuple(replace(each, is_failsafe=True) for each in self.keys.reading.scopes)
+        reading = replace(self.keys.reading, scopes=found)
+        return replace(self.keys, reading=reading, down=frozenset(self.down))
+
+    def _status(self, name):
+        if name in self.down:
+            return ObservedMember(error="its port is closed")
+        return ObservedMember(error="", reached=True, healthy=len(self.down) < 2)
+
     def reader(self, asked, _):
         return nullcontext(
             SimpleNamespace(
-                can_log_in=lambda: asked.members[0].name not in self.down,
+                query_voters=lambda: ({e.name: self._status(e.name) for e in asked.members}, ()),
                 accepts=lambda *login: login in self.users.items(),
             )
         )
@@ -124,8 +139,10 @@ def world(monkeypatch):
     monkeypatch.setattr(observer, "visit", made.visit)
     # The mocks export no private keys.
     monkeypatch.setattr(CertificateRecord, "identity", property(lambda own: (own.pem, own.pem)))
-    monkeypatch.setattr(observer.scopes, "read_view", lambda *_, **__: made.keys)
-    monkeypatch.setattr(observer, "ScopeReader", made.reader)
+    monkeypatch.setattr(scopes, "read_view", lambda *_, **__: made.view())
+    for module in (observer, voters):
+        monkeypatch.setattr(module, "ScopeReader", made.reader)
+    monkeypatch.setattr(stored_scopes, "read_from", lambda *_: None)
     monkeypatch.setattr(nodes, "inspect", lambda *_, **__: "no answer")
     for name in ("progress", "summary"):
         monkeypatch.setattr(display, name, print)
@@ -137,14 +154,14 @@ def review(stack):
     stack = run_stages(observation.try_patroni_logins(stack), CheckStage.STORED_LOGINS)
     if not stack.refusals:
         stack = run_stages(correct_logins(stack), CheckStage.CORRECTED_LOGINS)
-    return [*stack.refusals] or [*stored_logins.warnings(stack)]
+    return [*stack.refusals] or [*rule.warnings(stack)]
 
 
 def adopting(stopped=()):
     stack = edit()
     members = stack.clusters[0].members
     members = {name: replace(each, action=MemberAction.ADOPT) for name, each in members.items()}
-    stack = replace(stack, observed=replace(stack.observed, stopped_in_adoption=stopped))
+    stack = having_seen(stack, stopped_in_adoption=stopped, to_adopt={"etcd": {}})
     adoption = SimpleNamespace(found=object(), is_pending=True)
     return with_plan(stack, adoption=adoption, members=members)
 

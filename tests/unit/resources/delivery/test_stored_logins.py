@@ -4,13 +4,15 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.model import User
 from etcd_component.observe.clients import stored_logins as observer
-from etcd_component.plan.delivery import stored_logins
 from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import rule
 from etcd_component.preview.changes.deliveries import login_corrections
 from etcd_component.resources.engine import run
 from etcd_component.resources.review import observation
 from etcd_component.resources.review.login_correction import correct_logins
+from etcd_component.shared.patroni.scope import Server
 from etcd_component.shared.protocol.delivery import LOOK
 from etcd_component.state.records.credential_rotation import CredentialRotations
 from tests.unit.helpers.clients.simulated_servers import (
@@ -21,6 +23,7 @@ from tests.unit.helpers.clients.simulated_servers import (
     REPLICA,
     Killed,
 )
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import in_run
 from tests.unit.resources.delivery.logins import (
     CLIENT,
@@ -29,7 +32,9 @@ from tests.unit.resources.delivery.logins import (
     REFUSED,
     RESTART,
     RIGHT,
+    SILENT,
     UNCHECKED,
+    UNREAD,
     WRONG,
     edit,
     review,
@@ -113,12 +118,41 @@ def test_without_a_recorded_login_a_corrected_file_is_the_way_out(world):
     assert "the state has none that work" in str(*found)
 
 
-def test_a_timeout_and_a_silent_server_only_warn(world):
+def test_a_timeout_only_warns(world):
     world.login = {"error": "no answer in time", "is_rejected": False, "is_loaded": True}
-    world.machines[REPLICA].is_down = True
     assert (found := review(edit(**RESTART))) == UNCHECKED
     assert f"{PRIMARY}, the primary of main, has no result (no answer in time)" in str(*found)
-    assert f"{REPLICA}: it could not be inspected" in str(*found)
+
+
+@pytest.mark.parametrize("address", [PRIMARY, REPLICA])
+@pytest.mark.parametrize("changes", [RESTART, {"size": 2}, {"users": (User("app", ()),)}])
+def test_a_silent_server_stops_the_update_while_its_member_has_a_key(world, address, changes):
+    world.machines[address].is_down = True
+    assert (found := review(edit(**changes))) == SILENT
+    assert f"{address} does not answer" in str(*found)
+    assert world.changes == []
+    assert Code("stored-login-silent", members=address) in review(
+        edit(**changes, accept_demotion=("main",))
+    )
+
+
+def with_members(world, *members):
+    (scope,) = world.keys.reading.scopes
+    reading = replace(world.keys.reading, scopes=(replace(scope, servers=members),))
+    world.keys = replace(world.keys, reading=reading)
+
+
+def test_a_silent_server_without_a_key_stops_nothing(world):
+    world.machines[REPLICA].is_down = True
+    with_members(world, world.keys.reading.scopes[0].leading)
+    assert review(edit(**RESTART)) == []
+
+
+@pytest.mark.parametrize(("host", "result"), [("db-2.example", SILENT), (PRIMARY, UNCHECKED)])
+def test_a_member_may_run_on_a_silent_server_unless_it_advertises_another(world, host, result):
+    world.machines[REPLICA].is_down = True
+    with_members(world, world.keys.reading.scopes[0].leading, Server("other", hosts=(host,)))
+    assert review(edit(**RESTART)) == result
 
 
 def test_a_timeout_excuses_no_file_that_was_not_loaded(world):
@@ -131,13 +165,12 @@ def test_a_timeout_excuses_no_file_that_was_not_loaded(world):
 def test_a_timeout_after_the_mend_does_not_take_back_a_rejection(world):
     stack = observation.try_patroni_logins(edit(**RESTART))
     world.login = {"error": "no answer in time", "is_rejected": False}
-    assert [*stored_logins.refusals(correct_logins(stack))] == REFUSED
+    assert [*rule.refusals(correct_logins(stack))] == REFUSED
 
 
-@pytest.mark.parametrize(("changes", "alarms"), [(RESTART, ()), (QUOTA, {"NOSPACE"})])
-def test_a_silent_primary_is_named_as_such(world, changes, alarms):
-    world.primary.is_down, world.keys = True, replace(world.keys, alarms=alarms)
-    assert (found := review(edit(**changes))) == UNCHECKED
+def test_a_cure_goes_on_beside_a_silent_primary_and_names_it(world):
+    world.primary.is_down, world.keys = True, replace(world.keys, alarms={"NOSPACE"})
+    assert (found := review(edit(**QUOTA))) == UNCHECKED
     assert f"{PRIMARY}, the primary of main" in str(*found)
     assert "demotes its primary" in str(*found)
 
@@ -168,7 +201,7 @@ def test_a_patroni_that_was_started_with_another_etcd_holds_nothing_up(world):
 @pytest.mark.parametrize("reading", [{"is_stale": True}, {"error": "timed out"}])
 def test_nobody_is_asked_while_etcd_takes_no_login(world, reading):
     world.keys = PatroniView(replace(world.read(), **reading))
-    assert (review(edit(**QUOTA)), world.visits) == (UNCHECKED, [])
+    assert (review(edit(**QUOTA)), world.visits) == (UNREAD, [])
 
 
 def test_a_renamed_patroni_is_mended_unless_its_server_leaves_it_alone(world):
@@ -263,14 +296,14 @@ def test_silence_after_the_reload_is_named(world, monkeypatch):
 def test_a_second_rejection_replaces_the_first(world):
     stack = observation.try_patroni_logins(edit(**RESTART))
     world.login = {"error": "certificate expired", "is_rejected": True}
-    assert "certificate expired" in str(*stored_logins.refusals(correct_logins(stack)))
+    assert "certificate expired" in str(*rule.refusals(correct_logins(stack)))
 
 
 def test_only_problems_that_may_hide_a_patroni_are_listed(world):
     world.login = {"error": "no answer in time", "is_rejected": False, "is_loaded": True}
     world.program = {"name": "", "problem": "unreadable"}
     assert f"{PRIMARY}: " not in str(*review(edit(**RESTART)))
-    world.machines[REPLICA].is_down = True
+    with_members(world, *world.keys.reading.scopes[0].servers, Server("other"))
     assert f"{PRIMARY}: unreadable" in str(*review(edit(**RESTART)))
     world.program = {"problem": "it has anchors"}
     assert f"{PRIMARY}: " not in str(*review(edit(**RESTART)))

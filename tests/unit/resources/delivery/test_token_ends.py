@@ -105,7 +105,16 @@ def test_a_run_that_ends_no_token_asks_nobody(world, changes, run):
     assert (review(in_run(edit(**changes), **run)), world.visits) == ([], [])
 
 
-def test_a_restore_waits_for_no_server_and_says_so(world):
+def test_the_restore_of_a_paused_cluster_that_takes_writes_ends_tokens(world):
+    (scope,) = world.keys.reading.scopes
+    servers = tuple(replace(each, is_paused=True) for each in scope.servers)
+    paused = replace(scope, is_paused=True, servers=servers)
+    world.keys = replace(world.keys, reading=replace(world.keys.reading, scopes=(paused,)))
+    assert (review(edit(restore=Restore(1, "latest"))), world.logins) == ([], {RIGHT})
+
+
+def test_the_restore_of_a_full_cluster_waits_for_no_server_and_says_so(world):
+    world.keys = replace(world.keys, alarms={"NOSPACE"})
     found = review(edit(restore=Restore(1, "latest"), **RESTART))
     assert (found, world.visits) == (UNCHECKED, [])
     assert "demotes its primary" not in str(*found)
@@ -148,11 +157,6 @@ def test_a_user_or_role_that_pulumi_replaces_ends_signed_tokens(world, step, log
     resource = ResourceRecord(f"urn::etcd-{step}", "Command")
     stack = replace(stack, previous=replace(stack.previous, resources=(resource,)))
     assert (review(stack), world.primary.loaded) == ([], login)
-
-
-def test_an_election_does_not_make_a_rolling_restart_a_repair(world):
-    world.down = {"etcd-1", "etcd-2", "etcd-3"}
-    assert (review(edit(**RESTART)), world.logins) == ([], {RIGHT})
 
 
 @pytest.mark.parametrize("field", ["abandoned_restore", "unfinished_destroy"])

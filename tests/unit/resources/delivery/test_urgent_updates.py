@@ -129,7 +129,7 @@ def test_a_repair_with_a_restart_is_refused_for_the_repair_alone(world, changes,
 def test_a_half_done_rollout_does_the_repair_and_defers_the_restarts(world, changes):
     world.program, world.down = {"is_foreign": True}, {"etcd-3"}
     stack = half_done(edit(**RESTART, **changes))
-    assert review(in_run(stack, is_preview=True)) == [Code("stored-login-defers")]
+    assert review(in_run(stack, is_preview=True)) == [Code("update-deferred")]
     assert "removal of etcd-3. Serving" in str(deferral(stack).problem)
     assert review(stack) == []
     assert deferral(stack).serving == {"etcd-1", "etcd-2"}

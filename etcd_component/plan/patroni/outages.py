@@ -1,0 +1,70 @@
+"""Objections to the steps during which etcd serves no client, so that a primary would lose it."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.codes import Coded
+from etcd_component.etcd_api.quorum import quorum
+from etcd_component.plan import recovery
+from etcd_component.plan.delivery import tokens
+from etcd_component.plan.engine.replace_option import replaced_members
+from etcd_component.plan.patroni.instructions import Instructions, name_scopes
+from etcd_component.plan.patroni.risk import Objection
+from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
+from etcd_component.shared.patroni.scope import Scope
+from etcd_component.text.words import join_words
+
+_FAILSAFE = "Or turn its failsafe mode on, with `patronictl edit-config -s failsafe_mode=true`"
+
+
+def objections(stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps) -> Iterator[Objection]:
+    """Object to a restore, and to a restart or a move that leaves no quorum."""
+    if (seen := stack.observed.patroni.get(plan.cluster.name)) is None:
+        return
+    exposed = [each for each in seen.live if _has_primary(each) and not each.stays_paused]
+    advice = Instructions(stack, plan)
+    if plan.restore:
+        # A restore that has begun counts too, as long as the former data is still served.
+        is_done = plan.restore.wanted.done_on or recovery.is_certain(plan)
+        if exposed and not (is_done or seen.write_obstacle):
+            text = Coded(
+                "restore-without-pause",
+                "the restore stops all members, and Patroni in {scopes} demotes its primary unless"
+                " it is paused",
+                scopes=name_scopes(exposed),
+            )
+            yield Objection(text, exposed, advice.how_to_pause(exposed))
+        return
+    exposed = [each for each in exposed if not each.is_failsafe]
+    if exposed and (names := _find_stops_without_quorum(stack, plan, steps)):
+        text = Coded(
+            "stop-without-quorum",
+            "etcd has no quorum while this update stops {names}, and Patroni in {scopes} demotes"
+            " its primary if that outlasts its `retry_timeout`",
+            names=join_words(names),
+            scopes=name_scopes(exposed),
+        )
+        others = [] if seen.write_obstacle else [_FAILSAFE]
+        yield Objection(text, exposed, advice.how_to_pause(exposed, *others))
+
+
+def _has_primary(scope: Scope) -> bool:
+    return bool(scope.leader) or any(each.is_primary for each in scope.servers)
+
+
+def _find_stops_without_quorum(
+    stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps
+) -> list[str]:
+    """Return the serving voters without which the others have no quorum.
+
+    Members move together, before any join. They restart one at a time, after the joins and before
+    the removals, and the nodes refuse a restart while another voter is down.
+    """
+    leaving = {*names_of(plan.leaving)}
+    staying = [name for name in steps.stopping if name not in leaving | replaced_members(stack)]
+    moving = [name for name in staying if name in names_of(plan.moving)]
+    serving = tokens.serving_voters(stack, plan, recovery.not_serving(stack, plan))
+    before = tokens.serving_voters(stack, plan, down=())
+    if moving and len(serving) - len(moving) < quorum(len(before)):
+        return moving
+    voters = len(plan.cluster.voters) + len(leaving & before)
+    return staying if voters - 1 < quorum(voters) else []

@@ -1,0 +1,180 @@
+"""The rule for the steps of an update that could take etcd away from Patroni.
+
+An update stops, moves or removes a serving voter, or changes a login, only if each running Patroni
+keeps etcd: its login works, a primary has etcd throughout, and a replica has it afterwards. The
+steps of a recovery (`plan.recovery`) are exempt.
+
+An *objection* is one reason why that does not hold. The update is then refused, or else *deferred*:
+it does only the work that brings back a member or a login, and then fails. An edit that cuts
+Patroni off whenever it is applied is refused earlier, by `demotions`.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
+from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy, by_hand
+from etcd_component.advice.text import Text, join
+from etcd_component.plan import recovery
+from etcd_component.plan.delivery import stored_logins, tokens
+from etcd_component.plan.delivery.types import Deferral
+from etcd_component.plan.engine.review_scope import advise_on_other_clusters
+from etcd_component.plan.patroni import demotions, outages, unread_keys
+from etcd_component.plan.patroni.instructions import setting_to_accept
+from etcd_component.plan.patroni.risk import Objection
+from etcd_component.plan.problem import PlanProblem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.patroni.acceptance import is_accepted
+from etcd_component.shared.pki import certificates
+from etcd_component.shared.values.times import format_utc
+from etcd_component.text.words import join_words
+
+_NEXT_LINE = ".\n  "
+_WITHOUT_PLAN = "To do only the steps that are safe for Patroni first, update without `--plan`"
+_SOURCES = (
+    unread_keys.objections,
+    outages.objections,
+    demotions.objections_to_pending_settings,
+    stored_logins.objections,
+)
+
+
+def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
+    """Refuse an update against which there are objections, unless it is deferred.
+
+    Under a saved plan, also refuse an update that would be deferred. A deferral changes the
+    dependencies of steps, and Pulumi would reject that deviation from the plan.
+    """
+    for plan in stack.clusters:
+        if not (found := _find_blocking(stack, plan)):
+            continue
+        if not _describe_urgent_work(stack, plan):
+            first = [*_advise_recovery_alone(stack, plan)]
+        elif stack.run.saved_plan:
+            first = [_WITHOUT_PLAN]
+        else:
+            continue
+        for each in found:
+            yield PlanProblem(plan.place, each.text, _ways_out(stack, plan, [each], first))
+
+
+def find_deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
+    """Return what the update leaves pending, and the error with which it ends."""
+    found = _find_blocking(stack, plan)
+    if not (found and (work := _describe_urgent_work(stack, plan))):
+        return None
+    text = Coded(
+        "update-deferred",
+        "this update fails after {work}. Serving voters and users stay as they are, because"
+        " otherwise {reasons}",
+        work=work,
+        reasons=join("; ", (each.text for each in found)),
+    )
+    # With `--target` or `--exclude`, remove no member here, because only the engine knows which
+    # deletions those options allow.
+    repairs = recovery.classify(stack, plan).repaired
+    leaving = [e.name for e in plan.leaving if e.name in repairs and not stack.run.is_limited]
+    serving = tokens.serving_voters(stack, plan, recovery.not_serving(stack, plan))
+    problem = PlanProblem(plan.place, text, _ways_out(stack, plan, found))
+    return Deferral(serving, tuple(leaving), problem)
+
+
+def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
+    """Announce a deferral in a preview, and else warn of the demotions that were accepted."""
+    for plan in stack.clusters:
+        if deferred := find_deferral(stack, plan):
+            if stack.run.is_preview:
+                yield replace(deferred.problem, is_warning=True, rank=Rank.URGENT)
+            continue
+        for each in _find_objections(stack, plan):
+            advice = by_hand(Action.DECIDE, Text("{etcd_accept_demotion} lets the update go on"))
+            yield PlanProblem(plan.place, each.text, advice, is_warning=True, rank=Rank.URGENT)
+        yield from stored_logins.warnings(stack, plan)
+
+
+def _find_objections(stack: StackPlan, plan: ClusterPlan) -> list[Objection]:
+    if not stack.run.may_update(plan.cluster.name):
+        return []
+    steps = recovery.classify(stack, plan)
+    return [each for source in _SOURCES for each in source(stack, plan, steps)]
+
+
+def _find_blocking(stack: StackPlan, plan: ClusterPlan) -> list[Objection]:
+    """Return the objections, each with only the scopes whose demotion is not accepted."""
+    accepted = plan.cluster.settings.accept_demotion
+    narrowed = (
+        replace(each, scopes=[s for s in each.scopes if not is_accepted(s.prefix, accepted)])
+        for each in _find_objections(stack, plan)
+    )
+    return [each for each in narrowed if each.scopes]
+
+
+def _describe_urgent_work(stack: StackPlan, plan: ClusterPlan) -> str:
+    """Return the work that a deferred update would do; empty if the update is refused instead.
+
+    A refusal is enough if the user can take the rest of the edit back. A restore or a cure cannot
+    be divided, because it needs the steps of the serving voters.
+    """
+    steps = recovery.classify(stack, plan)
+    if tokens.can_take_back(plan) or steps.is_cure or plan.restore:
+        return ""
+    renewed = stored_logins.renewed_clients(stack, plan)
+    work = {
+        "the repair or removal of": steps.repaired,
+        "a new certificate for": [*renewed, *(["the stack"] if steps.restores_login else [])],
+    }
+    return join_words([f"{what} {join_words(names)}" for what, names in work.items() if names])
+
+
+def _ways_out(
+    stack: StackPlan, plan: ClusterPlan, found: Sequence[Objection], first: Sequence[str] = ()
+) -> Remedy:
+    names = sorted({scope.name for each in found for scope in each.scopes})
+    setting = setting_to_accept(names, plan.cluster.settings.accept_demotion)
+    lines = [
+        *dict.fromkeys(way for each in found for way in each.ways),
+        *first,
+        *_note_expiry(plan),
+        *advise_on_other_clusters(stack, plan),
+        Coded("accept-steps", "To accept the demotion, set {setting}", setting=setting),
+    ]
+    return by_hand(Action.DECIDE, join(_NEXT_LINE, lines))
+
+
+def _note_expiry(plan: ClusterPlan) -> Iterator[str]:
+    """Say how long the restarts for a renewed CA can wait. No edit has asked for them."""
+    in_use = filter(None, map(certificates.first, plan.previous.pki.signers))
+    if plan.pki.trust.renewed and (end := min((each.end for each in in_use), default=0)):
+        yield Coded(
+            "renewal-put-off",
+            "The members restart for a renewed CA, and must do so before the present one expires"
+            " at {date}",
+            date=format_utc(end),
+        )
+
+
+def _advise_recovery_alone(stack: StackPlan, plan: ClusterPlan) -> Iterator[str]:
+    """Name the edit that does the update's recovery, and nothing else."""
+    steps = recovery.classify(stack, plan)
+    undo = Manual(Action.UNDO_EDIT, "undo all other changes")
+    if steps.is_cure or steps.restores_login:
+        yield Remedy("To run the recovery first, {undo}, and run {up}", undo=undo, up=UP)
+    elif steps.repaired and not plan.restore:
+        yield Remedy(
+            "To deal with {names} first, {edits}, {undo}, and run {up}",
+            names=join_words(steps.repaired),
+            edits=join(", ", (_repairing_edit(plan, name) for name in steps.repaired)),
+            undo=undo,
+            up=UP,
+        )
+
+
+def _repairing_edit(plan: ClusterPlan, name: str) -> str:
+    member = plan.members.get(name)
+    if member is None or member.instance.lost:
+        return f"keep the removal of {name}"
+    if member.rejoins or member.repairs or member.is_moving or member in plan.joining:
+        return Text("keep your edit of the {host} of {name}", name=name)
+    repair = Edit("etcd_repair", EditKind.RAISE, name)
+    return Remedy("raise {repair} on the {host} of {name}", repair=repair, name=name)

@@ -1,0 +1,160 @@
+"""The one definition of a recovery, which no refusal for Patroni's sake may hold up.
+
+A recovery does one of these:
+
+- It repairs or removes a member that does not serve.
+- It cures a cluster that takes no writes.
+- It restores the stack's own login to etcd.
+- It replaces an expired CA.
+- It finishes or undoes a begun restore or destroy.
+
+The definition applies to steps, and not to whole updates, so an ordinary edit beside a recovery
+stays ordinary. It rests on what was observed. The order of resources must not, and so uses
+`ClusterPlan.may_recover`, which needs only the edit.
+"""
+
+from dataclasses import dataclass
+
+from etcd_component.advice import clients as table
+from etcd_component.etcd_api.members import CORRUPT, NOSPACE
+from etcd_component.plan.delivery import tokens
+from etcd_component.plan.engine.replace_option import replaced_members
+from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import logins
+from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.patroni.scope import ScopesReading
+
+_UNOBSERVED = PatroniView(ScopesReading())
+_TAKE_ACCESS = table.MAY_DEMOTE - {table.ALL_ENDPOINTS, table.ADOPTION}
+"""The edits that may cut Patroni off, and that are never part of a recovery."""
+
+
+@dataclass(frozen=True, slots=True)
+class Steps:
+    """What an update does to a running cluster, divided into recovery and ordinary steps."""
+
+    repaired: tuple[str, ...] = ()
+    """The members that do not serve, and that the update starts, rejoins, moves or removes."""
+    is_cure: bool = False
+    """Whether the update brings back a cluster that serves no client or takes no writes.
+
+    Its restarts of serving voters are then part of the recovery.
+    """
+    restores_login: bool = False
+    """Whether the stack's own login or certificate fails, and the update replaces it."""
+    stopping: tuple[str, ...] = ()
+    """The serving voters that ordinary steps stop, move or remove."""
+    changes_logins: bool = False
+    """Whether an ordinary step changes a user, a role or a password, or takes access away."""
+
+    @property
+    def has_recovery(self) -> bool:
+        """Whether any step is a recovery."""
+        return bool(self.repaired or self.is_cure or self.restores_login)
+
+    @property
+    def has_ordinary(self) -> bool:
+        """Whether any step may only run if each running Patroni keeps etcd."""
+        return bool(self.stopping or self.changes_logins)
+
+
+def is_recovery(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether the update recovers the cluster, and has no ordinary step beside that."""
+    steps = classify(stack, plan)
+    return steps.has_recovery and not steps.has_ordinary
+
+
+def classify(stack: StackPlan, plan: ClusterPlan) -> Steps:
+    """Divide the steps of an update by what was observed. Unobserved voters count as serving."""
+    seen = _view(stack, plan)
+    down = not_serving(stack, plan)
+    stopping = tokens.stopping_voters(stack, plan, down)
+    is_whole = recovers_cluster(stack, plan)
+    is_cure = is_whole or ends_alarm(stack, plan)
+    if is_whole and seen.is_unread:
+        stopping = []
+    elif is_cure:
+        others = {*names_of(plan.leaving), *replaced_members(stack)}
+        stopping = [name for name in stopping if name in others]
+    return Steps(
+        repaired=tuple(tokens.repaired_members(stack, plan, down)),
+        is_cure=is_cure,
+        restores_login=_restores_login(plan, seen),
+        stopping=tuple(stopping),
+        changes_logins=_changes_logins(stack, plan, is_cure=is_cure),
+    )
+
+
+def recovers_cluster(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether the update recovers the whole cluster, and so waits for no database server.
+
+    A restore that has not begun is such a recovery only if the cluster takes no writes.
+    """
+    if is_certain(plan) or not plan.restore:
+        return is_certain(plan)
+    seen = stack.observed.patroni.get(plan.cluster.name)
+    return bool(seen is None or seen.write_obstacle or plan.previous.restoring)
+
+
+def is_certain(plan: ClusterPlan) -> bool:
+    """Return whether the update recovers the whole cluster, whatever its members would answer.
+
+    The nodes refuse the restore from a survivor while the cluster has a leader.
+    """
+    if not plan.restore:
+        return plan.may_recover_cluster
+    is_down = plan.restore.wanted.survivor or plan.pki.expired_ca or plan.unfinished_destroy
+    return bool(is_down or plan.previous.serving_restored_data)
+
+
+def ends_alarm(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether the update may clear an alarm that stops writes.
+
+    If the alarms could not be read, any alarm is assumed.
+    """
+    seen = _view(stack, plan)
+    cures = {NOSPACE: seen.raises_quota, CORRUPT: bool(plan.rejoining)}
+    return any(cures.get(kind) for kind in (cures if seen.alarms is None else seen.alarms))
+
+
+def not_serving(stack: StackPlan, plan: ClusterPlan) -> frozenset[str]:
+    """Return the voters whose stop takes nothing away from Patroni.
+
+    Without a quorum, a running voter still counts as serving, because it does serve again by the
+    time of a rolling restart. A move comes first, and may be what brings the quorum back.
+    """
+    seen = _view(stack, plan)
+    if Operation.CREATE in plan.previous.under_way and seen.is_unread:
+        return frozenset(plan.members)
+    moving = names_of(plan.moving) if seen.lacks_quorum else ()
+    return frozenset({*seen.down, *moving, *stack.observed.stopped_in_adoption})
+
+
+def is_access_edit(plan: ClusterPlan, *, except_root: bool = False) -> bool:
+    """Return whether an edit that no earlier update has begun may take Patroni's access away."""
+    needs = {each.need for each in plan.client_needs} & _TAKE_ACCESS
+    if except_root:
+        needs.discard(table.ROOT_PASSWORD)
+    # A destroy has deleted the records with which an edit could be told from its own undoing.
+    return bool(needs) and not (plan.unfinished_destroy or logins.finishes_edit(plan))
+
+
+def _changes_logins(stack: StackPlan, plan: ClusterPlan, *, is_cure: bool) -> bool:
+    if not stack.run.may_update(plan.cluster.name):
+        return False
+    seen = _view(stack, plan)
+    is_edit = is_access_edit(plan, except_root=seen.has_new_root_password)
+    # These steps end all tokens anyway, so only an edit that takes access away adds a risk.
+    if is_cure or seen.has_new_root_password or Operation.CREATE in plan.previous.under_way:
+        return is_edit
+    return is_edit or tokens.changes_users(stack, plan)
+
+
+def _restores_login(plan: ClusterPlan, seen: PatroniView) -> bool:
+    # Each update renews the certificates that have expired, or that an interrupted one left behind.
+    return seen.has_new_root_password or (seen.lacks_certificate and not plan.pki.expired_ca)
+
+
+def _view(stack: StackPlan, plan: ClusterPlan) -> PatroniView:
+    return stack.observed.patroni.get(plan.cluster.name, _UNOBSERVED)
