@@ -23,6 +23,9 @@ PREPARE = f"On a database server, begin as root with `{FIND_CONFIGURATION}`"
 IF_CUT_OFF = (
     "If Patroni is cut off, restart it once it has its new files, on the last primary first"
 )
+IF_SILENT = (
+    "if Patroni runs and stays silent, take the steps in `etcd-cluster help patroni/silent-members`"
+)
 WITH_CONFIGURATION = "give patronictl `-c` with the configuration in `systemctl cat patroni`"
 """The replacement for `PREPARE` in a message with a single command."""
 EACH_GROUP = "in each scope and Citus group"

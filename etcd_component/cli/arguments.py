@@ -55,7 +55,7 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     ),
     "--fail-on-postgres": (
         "",
-        "also exit with 1 for a problem of PostgreSQL, such as no primary",
+        "also exit with 1 for a lesser problem of PostgreSQL, such as a Patroni that is too old",
         {},
     ),
     "--files-only": ("", "only write the files, and ask nothing", {}),
@@ -152,7 +152,7 @@ work.
 _STATUSES: Final = {
     "status": (
         "healthy, no drift",
-        "problems or drift, but a quorum",
+        "a quorum, but problems, drift, or a scope without a primary",
         "no quorum, no answer, or never formed",
     ),
     "preflight": ("all nodes passed", "a node failed or was not checked"),

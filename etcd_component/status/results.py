@@ -14,7 +14,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import quorum
 from etcd_component.plan.delivery.verification import own_programs
-from etcd_component.shared.diagnosis.finding_type import FindingType, Trait, Urgency
+from etcd_component.shared.diagnosis.finding_type import FindingType, Urgency
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.members.sides import Side
@@ -96,6 +96,8 @@ class StatusFinding:
     """Whether an update would refuse the original remedy, so `remedy` says what must come first."""
     host: str = ""
     """The address of a machine whose login has failed, to name it when findings are merged."""
+    is_critical: bool = False
+    """Whether this finding on PostgreSQL or on a client fails the status without any flag."""
 
     @property
     def key(self) -> str:
@@ -529,7 +531,7 @@ class Report:
 
     @property
     def exit(self) -> ExitStatus:
-        """The exit status for this cluster."""
+        """The exit status for etcd alone."""
         if not self.has_quorum:
             return ExitStatus.NO_QUORUM
         if any(not finding.note for finding in self.findings):
@@ -537,16 +539,30 @@ class Report:
         return ExitStatus.HEALTHY
 
     @property
-    def has_client_problems(self) -> bool:
-        """Whether a client needs attention, or etcd rejects a Patroni."""
-        found = self.postgres.findings if self.postgres else ()
-        is_locked_out = any(Trait.LOCKOUT in each.type.traits and not each.note for each in found)
-        return is_locked_out or (self.clients is not None and self.clients.needs_attention)
+    def may_lack_primary(self) -> bool:
+        """Whether a scope has no primary or an uncertain one, as when its keys cannot be read."""
+        if self.postgres is None:
+            return False
+        reading = self.postgres.reading
+        if self.cluster.patroni_clients and (reading.error or reading.is_stale):
+            return True
+        return not all(row.has_primary for row in self.postgres.rows)
+
+    @property
+    def critical_findings(self) -> list[StatusFinding]:
+        """The findings on clients and on PostgreSQL that fail the status without any flag."""
+        sections = filter(None, (self.clients, self.postgres))
+        return [each for section in sections for each in section.findings if each.is_critical]
 
     def exit_status(
         self, *, fail_on_postgres: bool = False, fail_on_clients: bool = False
     ) -> ExitStatus:
-        """Return `exit`, optionally counting problems of PostgreSQL or clients as findings."""
-        fails = fail_on_postgres and self.postgres is not None and self.postgres.has_problems
-        fails |= fail_on_clients and self.has_client_problems
+        """Return the command's exit status for this cluster.
+
+        A missing or uncertain primary and the critical findings always count. The arguments add the
+        lesser problems of PostgreSQL or of the clients.
+        """
+        fails = self.may_lack_primary or bool(self.critical_findings)
+        fails |= fail_on_postgres and self.postgres is not None and self.postgres.has_problems
+        fails |= fail_on_clients and self.clients is not None and self.clients.needs_attention
         return max(self.exit, ExitStatus.FINDINGS) if fails else self.exit

@@ -66,7 +66,7 @@ def test_a_wrong_password_and_a_missing_ca_are_named_as_causes(pair, nodes, proj
     found = await_findings(stack, pair, "patroni-login", "scope-no-members")
     assert pair.leader is None
     assert "logins of pg-main are rejected" in found["findings"][0]["message"]
-    assert [stack.status(*flag).status for flag in ([], ["--fail-on-postgres"])] == [0, 1]
+    assert stack.status().status == 1
     follow_fix(stack, pair, found, scope["leader"])
     assert pair.leader == scope["leader"]
 

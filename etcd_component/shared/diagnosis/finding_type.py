@@ -65,9 +65,10 @@ class Trait(Flag):
     NEEDS_CONNECTION = auto()
     """A preview omits the finding if the machine that runs Pulumi reaches no member."""
     LOCKOUT = auto()
-    """etcd rejects a Patroni.
+    """etcd rejects a client.
 
-    The finding is about PostgreSQL, but also counts as a problem of etcd's clients.
+    If that is a running Patroni, the status advises this finding's fix before a defragmentation,
+    which may restart voters.
     """
 
 

@@ -32,6 +32,7 @@ from etcd_component.status.findings.operations.unfinished import (
     unfinished_findings,
 )
 from etcd_component.status.findings.operations.unformed import bootstrap_findings, login_findings
+from etcd_component.status.findings.postgres.absent_members import absence_findings
 from etcd_component.status.findings.postgres.compatibility import (
     learner_findings,
     release_findings,
@@ -118,7 +119,7 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[StatusFinding]], ...]
     FinderStage.RESTORE: (restore_findings,),
     FinderStage.UNFINISHED: (unfinished_findings,),
     FinderStage.SPLIT_BRAIN: (split_findings,),
-    FinderStage.POSTGRES: (reading_findings, alarm_findings),
+    FinderStage.POSTGRES: (reading_findings, alarm_findings, absence_findings),
     FinderStage.SCOPE: (
         rejection_findings,
         release_findings,

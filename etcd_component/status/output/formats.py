@@ -131,7 +131,8 @@ def _fix_lines(report: Report, layout: TextLayout) -> Iterator[str]:
     for side in report.sides:
         title = f"To keep {join_words(side.names)}"
         yield from fix_text.lines(fix.steps_for(side, report), report.cluster, layout, title)
-    if report.postgres:
+    # The steps for a rejected login may already stand before a defragmentation.
+    if report.postgres and not (report.postgres.fix and report.postgres.fix[0] in steps):
         yield from fix_text.lines(report.postgres.fix, report.cluster, layout, "Fix for PostgreSQL")
 
 

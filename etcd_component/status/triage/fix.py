@@ -17,6 +17,13 @@ from etcd_component.status.findings.cluster.split_brain import steps_to_keep
 from etcd_component.status.findings.members.no_answer import NO_ANSWER, NOT_INSPECTED
 from etcd_component.status.results import RemedyKind, Report, StatusFinding
 
+_CONFIRM_LOGIN = Manual(
+    Action.LOOK,
+    "repeat this status and follow its findings until none says that Patroni's login fails, because"
+    " a defragmentation may restart voters, and Patroni must then log in again. If you have"
+    " corrected a file by hand, then run `systemctl reload patroni` there",
+)
+
 
 def steps_of(report: Report) -> tuple[Step, ...]:
     """Return what to do now, in order; empty if there is nothing to do."""
@@ -30,7 +37,8 @@ def steps_of(report: Report) -> tuple[Step, ...]:
         steps = list(other_ways[0])
     else:
         steps = [UP] if any(each.kind is RemedyKind.UP for each in report.findings) else []
-    return tuple(make_runnable(step, report.cluster, report.stack) for step in steps)
+    runnable = (make_runnable(step, report.cluster, report.stack) for step in steps)
+    return (*_login_steps_before(steps, report), *runnable)
 
 
 def steps_for(side: Side, report: Report) -> tuple[Step, ...]:
@@ -126,6 +134,17 @@ def _checks_before(steps: Sequence[Step], report: Report) -> list[Step]:
         if is_on_all or each.member in edited
         for step in each.own_steps
     )
+
+
+def _login_steps_before(steps: Sequence[Step], report: Report) -> list[Step]:
+    """Return the steps that correct the login of each running Patroni, if `steps` defragment.
+
+    Patroni can work with the token of an earlier login, but only until a member restarts.
+    """
+    rejected = [each for each in report.critical_findings if Trait.LOCKOUT in each.type.traits]
+    if not rejected or DEFRAG not in steps:
+        return []
+    return [*_unique(step for each in rejected for step in each.steps), _CONFIRM_LOGIN]
 
 
 def _is_unexplained(finding: StatusFinding) -> bool:

@@ -68,18 +68,27 @@ def seen(well):
         (server(has_loaded_login=False, outdated=(FILE,)), "server-files"),
     ],
 )
-def test_a_server_gets_findings_that_count_only_with_their_flag(seen, answer, keys):
+def test_without_its_flag_only_a_failed_login_of_a_server_counts(seen, answer, keys):
     result = report(seen, answer)
     assert found(result) == keys
     assert result.clients.needs_attention is keys.startswith("server")
     assert replace(result, clients=None) == analyze(seen)
-    assert result.exit_status(fail_on_postgres=True) == 0
+    assert result.exit_status(fail_on_postgres=True) == ("server-login" in keys)
     assert result.exit_status(fail_on_clients=True) == keys.startswith("server")
+
+
+def test_a_failed_login_counts_only_for_a_running_patroni(seen):
+    stopped = server(login=REFUSED, is_running=False, name="db-2")
+    beside_running = replace(stopped, programs=(*server().programs, *stopped.programs))
+    other_kind = replace(seen, cluster=replace(seen.cluster, patroni_clients={}))
+    for result in (report(seen, beside_running), report(other_kind, server(login=REFUSED))):
+        assert found(result) == "server-login"
+        assert (result.exit_status(), result.exit_status(fail_on_clients=True)) == (0, 1)
 
 
 @pytest.mark.parametrize("flag", [False, True])
 def test_the_json_has_the_exit_status_of_the_command(seen, monkeypatch, capsys, flag):
-    reports = [report(seen, server()), report(seen, server(login=REFUSED))]
+    reports = [report(seen, server()), report(seen, server(outdated=(FILE,)))]
     monkeypatch.setattr(command, "status", lambda *_, **__: reports)
     status = command.run("prod", print_json=True, no_ssh=False, fail_on_clients=flag)
     document = json.loads(capsys.readouterr().out)
@@ -107,7 +116,7 @@ def test_a_rejected_patroni_counts_without_hosts(seen):
     for rejections in ((), (Rejection(kind=LOGIN, client="pg", detail="", age=1),)):
         seen = with_facts(seen, 1, rejections=rejections)
         result = with_postgres(analyze(seen), seen, ScopesReading(), "prod")
-        assert result.exit_status(fail_on_clients=True) == bool(rejections)
+        assert result.exit_status() == bool(rejections)
 
 
 @pytest.mark.parametrize("is_refused", [False, True])

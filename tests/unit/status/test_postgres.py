@@ -103,6 +103,7 @@ def test_a_scope_gets_a_verdict_that_leaves_that_on_etcd_alone(seen, scope, keys
     assert replace(result, postgres=None) == analyze(seen)
     assert text(result).startswith(f"{text(analyze(seen))}\nPostgreSQL: {verdict}")
     assert result.exit_status(fail_on_postgres=True) == (verdict != "healthy")
+    assert result.exit_status() == ("PRIMARY" in verdict)
 
 
 @pytest.mark.parametrize(
@@ -136,6 +137,9 @@ def test_unreadable_keys_are_never_healthy(well, seen):
     for result in (report(well, error="timeout"), report(seen, MAIN, is_stale=True)):
         assert found(result) == "scopes-unreadable"
         assert result.exit_status(fail_on_postgres=True) == 1
+    assert report(well, error="timeout").exit_status() == 0
+    assert report(seen, error="timeout").exit_status() == 1
+    assert report(well, MAIN, is_stale=True).exit_status() == 1
     assert "Patroni demotes each primary" in words(report(off(seen, 1, 2, 3), error="no voter"))
 
 
@@ -189,7 +193,9 @@ def test_a_rejection_is_named_as_the_cause_and_has_the_fix(seen, scope, rejectio
     ],
 )
 def test_past_and_foreign_rejections_are_no_problem(seen, scope, rejection, keys):
-    assert found(report(with_facts(seen, 2, rejections=(rejection,)), scope)) == keys
+    result = report(with_facts(seen, 2, rejections=(rejection,)), scope)
+    assert found(result) == keys
+    assert result.exit_status() == (keys not in {"", "-patroni-login"})
 
 
 def test_a_cured_rejection_does_not_ask_for_the_cure_again(seen):
@@ -298,7 +304,7 @@ def test_a_hundred_scopes_stay_a_screen(well, kinds):
 
 @pytest.mark.parametrize("flag", [False, True])
 def test_the_json_is_documented_and_has_the_exit_status(seen, monkeypatch, capsys, flag):
-    monkeypatch.setattr(command, "status", lambda *_, **__: [report(seen, QUIET)])
+    monkeypatch.setattr(command, "status", lambda *_, **__: [report(seen, led_by(version="4.1.0"))])
     status = command.run("prod", print_json=True, no_ssh=False, fail_on_postgres=flag)
     printed = capsys.readouterr().out
     assert status == json.loads(printed)["exit"] == flag

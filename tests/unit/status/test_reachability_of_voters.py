@@ -15,6 +15,7 @@ from etcd_component.status.output import formats
 from tests.unit.status.client_servers import (
     ADDRESS,
     MAIN,
+    PATRONI,
     REFUSED,
     found,
     hosted,
@@ -55,7 +56,7 @@ def probed(seen, closed=(), refusing=(), **fields):
         *(ProbeFailure(endpoint(seen, seq), TLS, is_connected=True) for seq in refusing),
     )
     others = {*range(1, len(seen.cluster.members) + 1)} - {*closed, *refusing}
-    probe = Probe(tuple(endpoint(seen, seq) for seq in others), failures)
+    probe = Probe(tuple(endpoint(seen, seq) for seq in others), failures, PATRONI.member_key)
     return replace(server(login=() if others else REFUSED, **fields), probes=(probe,))
 
 
@@ -82,10 +83,17 @@ def test_a_closed_port_fails_only_the_flag_and_only_below_two_voters(size, down,
     result = report(seen, probed(seen, closed))
     is_problem = keys.startswith("server")
     assert found(result) == keys
-    assert result.has_client_problems is is_problem
+    assert result.clients.needs_attention is is_problem
     assert result.clients.rows[0].is_healthy is not is_problem
-    assert result.exit_status(fail_on_postgres=True) == analyze(seen).exit
+    assert result.exit_status() == analyze(seen).exit
     assert result.exit_status(fail_on_clients=True) == max(analyze(seen).exit, is_problem)
+
+
+def test_a_stopped_patroni_that_reaches_no_voter_fails_only_the_flag():
+    seen = with_hosted_client(members(3))
+    result = report(seen, probed(seen, (1, 2, 3), is_running=False))
+    assert "server-cut-off" in found(result)
+    assert (result.exit_status(), result.exit_status(fail_on_clients=True)) == (0, 1)
 
 
 @pytest.mark.parametrize(

@@ -40,6 +40,7 @@ LOGIN_FAILS = FindingType(
     "server-login",
     Section.CLIENTS,
     "A login from the server fails with the settings that the program reads.",
+    traits=Trait.LOCKOUT,
     urgency=Urgency.OUTAGE,
 )
 NEEDS_RESTART = FindingType(
@@ -199,7 +200,8 @@ def _login_findings(row: ServerRow, view: ClientsView) -> Iterator[StatusFinding
             address=row.address,
             error=error,
         )
-        yield StatusFinding(LOGIN_FAILS, problem, remedy, row.client)
+        is_critical = any(each.settings.login_error for each in view.running_patronis(row))
+        yield StatusFinding(LOGIN_FAILS, problem, remedy, row.client, is_critical=is_critical)
 
 
 def _expiry_findings(row: ServerRow, view: ClientsView) -> Iterator[StatusFinding]:

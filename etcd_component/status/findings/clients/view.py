@@ -7,6 +7,7 @@ from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.model import Client
 from etcd_component.plan.delivery.verification import ServerObstacle, Successor, all_obstacles
 from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.protocol.delivery import ClientProgram
 from etcd_component.status.results import Observation, ServerRow
 from etcd_component.status.triage.fix import make_runnable
 
@@ -26,6 +27,11 @@ class ClientsView:
         """Yield a row for each server of a client that was queried."""
         for address, report in self.observation.servers.get(client.name, {}).items():
             yield ServerRow(client.name, address, report)
+
+    def running_patronis(self, row: ServerRow) -> list[ClientProgram]:
+        """Return the Patronis that run on a server; none if its client is of another kind."""
+        is_patroni = row.client in self.observation.cluster.patroni_clients
+        return [each for each in row.programs if is_patroni and each.is_running]
 
     def obstacles(self, client: Client) -> list[ServerObstacle]:
         """Return the reasons why a client's servers are not proven to use its current files.

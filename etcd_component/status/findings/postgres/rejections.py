@@ -71,7 +71,9 @@ def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFindi
         elif has_renewed:
             problem += ", but the leader has reached etcd since"
             remedy = Remedy("only if this note stays, {remedy}", remedy=remedy)
-        yield StatusFinding(_TYPES[kind], problem, remedy, scope.name, note=has_renewed)
+        yield StatusFinding(
+            _TYPES[kind], problem, remedy, scope.name, note=has_renewed, is_critical=not has_renewed
+        )
 
 
 def _recent_rejections(rejections: Sequence[Rejection], scope: Scope) -> list[Rejection]:

@@ -5,8 +5,10 @@ from functools import cached_property
 
 from etcd_component.advice.database_servers import WITH_CONFIGURATION
 from etcd_component.advice.remedy import Command, Step
+from etcd_component.plan.delivery.verification import own_programs
 from etcd_component.shared.diagnosis.rejections import Rejection
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, client_prefix
+from etcd_component.shared.protocol.delivery import ClientProgram
 from etcd_component.shared.values.parsing import as_number, value_in
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.findings.operations.restores import TWO_CLUSTERS
@@ -51,6 +53,18 @@ class PostgresView:
         """The requests that the members have rejected, the most recent first."""
         found = (each for node in self.observation.inspected.values() for each in node.rejections)
         return sorted(found, key=lambda each: each.age)
+
+    @cached_property
+    def running_patronis(self) -> list[tuple[str, ClientProgram]]:
+        """The Patronis that run on the servers in `hosts`, each after the address of its server."""
+        found = {
+            (address, each.member_key): (address, each)
+            for client in self.etcd.cluster.patroni_clients
+            for address, report in self.observation.servers.get(client, {}).items()
+            for each in own_programs([report])
+            if each.is_running and each.prefix and each.name
+        }
+        return [*found.values()]
 
     @cached_property
     def election_timeout(self) -> int:
