@@ -15,6 +15,8 @@ MEMBER_DOWN = "member-down"
 """The code of every warning whose cause is that the members in its `subjects` are down."""
 DELIVERED = "delivered"
 """The code of the summary of a delivery to the clients' servers."""
+FAILS_WHEN_APPLIED = "fails-when-applied"
+"""The code of a summary after which the update fails, although all its changes are made."""
 
 
 class Rank(IntEnum):

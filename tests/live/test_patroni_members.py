@@ -89,7 +89,10 @@ def test_each_way_to_take_the_known_member_away_waits_except_a_cure(nodes, proje
 
 def test_a_new_port_is_unknown_to_patroni_and_a_founder_is_known(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
-    with live_scopes(connect(stack).access(), 1):
+    access = connect(stack).access()
+    # A leader that did not find the new ports would fail the update.
+    access.urls += [each.replace(":2379", ":2389") for each in access.urls]
+    with live_scopes(access, 1):
         declare(stack, nodes, 1, 2, 3, etcd_port=2389)
         assert "may not know" not in words(stack.up())
         assert nodes.exec(FIRST, "cat", "/etc/etcd/etcd/new-endpoint").stdout == "served\n"

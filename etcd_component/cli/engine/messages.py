@@ -7,7 +7,13 @@ after the update.
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.message import DELIVERED, Message, Rank, ShownMessages
+from etcd_component.advice.message import (
+    DELIVERED,
+    FAILS_WHEN_APPLIED,
+    Message,
+    Rank,
+    ShownMessages,
+)
 from etcd_component.cli import terminal
 
 
@@ -70,6 +76,11 @@ class Messages:
             self._shown.add(new)
             if new.rank is Rank.NOTE:
                 self._printed_notes.add(new)
+
+    @property
+    def fails_when_applied(self) -> bool:
+        """Whether the program has announced that it fails the update after all of its changes."""
+        return any(each.code == FAILS_WHEN_APPLIED for each in self._messages)
 
     def summary(self, *, has_succeeded: bool) -> str:
         """Return what the update will do, or has done."""

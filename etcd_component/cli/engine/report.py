@@ -190,26 +190,27 @@ class ProgressReport:
             for change in listed:
                 if not changes.is_ours(change.urn):
                     terminal.paragraphs(change.line(is_preview=True))
-        outcome = "\n\n".join(filter(None, self._outcome(status)))
+        is_applied = not status or self._messages.fails_when_applied
+        outcome = "\n\n".join(filter(None, self._outcome(is_applied=is_applied)))
         if outcome:
             terminal.paragraphs(("" if self._is_preview else "\n") + outcome)
-        if on_success and not (status or self._is_preview):
+        if on_success and is_applied and not self._is_preview:
             on_success()
         closing = [
-            self._messages.closing_lines(has_succeeded=not status),
+            self._messages.closing_lines(has_succeeded=is_applied),
             *self._errors.lines(status),
         ]
         if text := join("\n\n", filter(None, closing)):
             terminal.paragraphs(("\n" if outcome or not self._is_preview else "") + text)
 
-    def _outcome(self, status: int) -> Iterator[str]:
-        if not status:
+    def _outcome(self, *, is_applied: bool) -> Iterator[str]:
+        if is_applied:
             yield changes.describe_counts(self._counts, is_preview=self._is_preview)
-        if status and self._steps.restarted:
+        elif self._steps.restarted:
             yield f"Before the update stopped, {join_words(self._steps.restarted)} restarted."
         if self._removed:
             yield f"Removed from the stack: {join_words(self._removed)}."
         if not self._is_preview:
-            yield self._messages.summary(has_succeeded=not status)
-            if self._is_destroy and not status:
+            yield self._messages.summary(has_succeeded=is_applied)
+            if self._is_destroy and is_applied:
                 yield f"Done. The stack {self._stack} and its configuration stay."

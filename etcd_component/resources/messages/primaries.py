@@ -3,6 +3,9 @@
 Patroni's keys are compared after the deletions, because those remove users and members. No resource
 waits for the comparison. An update that has changed nothing reads the keys once, and does not wait
 for Patroni to renew them.
+
+An update that is no recovery fails if a scope has lost or changed its primary. It fails only after
+the deletions, because Pulumi would otherwise skip them, and removed users would stay valid.
 """
 
 import asyncio
@@ -10,12 +13,12 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 import pulumi
 
 from etcd_component.advice import clients
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import FAILS_WHEN_APPLIED, Rank
 from etcd_component.advice.text import join
 from etcd_component.model import Cluster
 from etcd_component.plan.types import ClusterPlan
@@ -31,13 +34,27 @@ from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.output.primaries import (
     advise_on_new_voters,
     compare_primaries,
+    describe_failure,
     describe_unchecked,
     describe_unproven,
+    find_lost_primaries,
 )
 
 
-class _Comparisons(list[Callable[[], tuple[str, bool]]]):
-    """A function for each cluster that returns its closing text, and whether that is a warning."""
+class _Outcome(NamedTuple):
+    """The result of the comparison for one cluster."""
+
+    text: str
+    is_warning: bool
+    lost: list[str]
+    """The names of the scopes for which the update fails."""
+
+    def show(self, code: str = "") -> None:
+        display.summary(self.text, Rank.URGENT if self.is_warning else Rank.NOTE, code=code)
+
+
+class _Comparisons(list[Callable[[], _Outcome]]):
+    """The comparison of each cluster."""
 
 
 def report(
@@ -66,22 +83,26 @@ def report(
         updated = updated_cluster(plan.cluster, *known[2:])
         joined = 0 if known[0] else time.time()
         # The plugin for other languages is not told when the deletions end, so there the comparison
-        # runs before them.
+        # runs before them, and only warns.
         is_package = pulumi.runtime.get_root_resource() is None
 
-        def compare() -> tuple[str, bool]:
+        def compare() -> _Outcome:
             waits = bool(known[0]) or current.may_affect_clients(plan)
-            text, is_warning = _compare(before, updated, waits=waits)
+            after, stopped = _read_again(before, updated, waits=waits)
+            text, is_warning = compare_primaries(updated.name, before, after, stopped)
             if is_package and not is_warning and _deletes_later(plan):
                 text = describe_unproven(
                     updated.name, "users and members are removed after its last look"
                 )
             lines = text, advise_on_new_voters(plan, before, joined, time.time())
-            return join("\n  ", filter(None, lines)), is_warning
+            accepted = plan.cluster.settings.accept_demotion
+            lost = find_lost_primaries(before, after, stopped, accepted)
+            return _Outcome(
+                join("\n  ", filter(None, lines)), is_warning, [] if patroni.is_recovery else lost
+            )
 
         if is_package:
-            text, is_warning = await asyncio.to_thread(compare)
-            display.summary(text, Rank.URGENT if is_warning else Rank.NOTE)
+            (await asyncio.to_thread(compare)).show()
             return
         comparisons = current.state(_Comparisons)
         if not comparisons:
@@ -114,24 +135,30 @@ def updated_cluster(
 
 @contextmanager
 def _compare_after_deletions(comparisons: _Comparisons) -> Iterator[None]:
+    """Show the outcomes. Raises RunError for a lost primary, unless another error came first."""
+    is_applied = False
     try:
         yield
+        is_applied = True
     finally:
-        for text, is_warning in sorted(for_each(lambda compare: compare(), comparisons)):
-            display.summary(text, Rank.URGENT if is_warning else Rank.NOTE)
+        outcomes = sorted(for_each(lambda compare: compare(), comparisons))
+        for each in outcomes:
+            each.show(FAILS_WHEN_APPLIED if is_applied and each.lost else "")
+    if lost := [name for each in outcomes for name in each.lost]:
+        raise display.run_error(describe_failure(lost))
 
 
-def _compare(before: ScopesReading, cluster: DesiredCluster, *, waits: bool) -> tuple[str, bool]:
+def _read_again(
+    before: ScopesReading, cluster: DesiredCluster, *, waits: bool
+) -> tuple[ScopesReading, set[str] | None]:
+    """Return the current scopes and, if `waits`, the prefixes of those whose leader has stopped."""
     try:
         with scopes.ScopeReader(cluster, {}) as reader:
             read = partial(reader.read, [each.prefix for each in before.scopes])
-            after, stopped = (
-                renewals.wait_for_leaders(read, before)
-                if waits
-                else (renewals.read_confirmed(read), None)
-            )
+            if waits:
+                return renewals.wait_for_leaders(read, before)
+            return renewals.read_confirmed(read), None
     except WorkstationError as error:
-        after, stopped = ScopesReading(error=str(error)), set()
-    except Exception as error:  # noqa: BLE001 - a report must not fail a finished update
-        after, stopped = ScopesReading(error=crashes.describe(error)), set()
-    return compare_primaries(cluster.name, before, after, stopped)
+        return ScopesReading(error=str(error)), set()
+    except Exception as error:  # noqa: BLE001 - a crash here must not fail a finished update
+        return ScopesReading(error=crashes.describe(error)), set()

@@ -25,6 +25,7 @@ from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.checks import BEFORE_CORRECTION, OF_MACHINES, CheckStage, run_stages
 from etcd_component.plan.delivery.early_edits import Evidence
+from etcd_component.plan.recovery import is_recovery
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import removals
 from etcd_component.preview.changes.summary import summarize
@@ -211,6 +212,7 @@ class UpdateReview:
             required_wait=partial(known_members.find_wait, plan, reading),
             ready_for_tls_change=Evidence(self._plan, plan).proven_scopes(),
             guarded_removal=observation.prepare_removal_check(self._plan, plan),
+            is_recovery=is_recovery(self._plan, plan),
         )
 
     def _describe(self, plan: StackPlan) -> None:

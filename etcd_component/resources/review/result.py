@@ -38,6 +38,8 @@ class PatroniBaseline:
 
     None if no voter leaves, or no Patroni client has `hosts`.
     """
+    is_recovery: bool = False
+    """Whether the update is a recovery, which does not fail for a lost or changed primary."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)

@@ -9,9 +9,10 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from etcd_component.shared.patroni.renewal import find_renewed_members
-from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 
-_PAUSE, _MOST_SECONDS = 1.0, 70.0
+_PAUSE, _MOST_SECONDS = 1.0, 100.0
+_MOST_RETRY_SECONDS = 30
 _ELECTION_SECONDS = 5.0
 """How long a failed reading is retried. A member may just have left and caused an election."""
 
@@ -28,7 +29,7 @@ def wait_for_leaders(
     first = base = last = read_confirmed(read)
     used = {each.prefix for each in before.scopes if each.servers}
     waiting = {
-        each.prefix: each.renewal_seconds(each.leading)
+        each.prefix: _patience(each, each.leading)
         for each in (*before.scopes, *first.scopes)
         if each.leading and each.prefix in used
     }
@@ -47,6 +48,15 @@ def wait_for_leaders(
         if last.term != base.term:
             base = last
     return last, {*waiting}
+
+
+def _patience(scope: Scope, leader: Server) -> int:
+    """Return the seconds after which a leader that has not renewed its key counts as cut off.
+
+    A request to a member that has just stopped may delay a cycle by up to `retry_timeout`, and
+    Patroni keeps its primary meanwhile.
+    """
+    return scope.renewal_seconds(leader) + min(scope.retry_timeout, _MOST_RETRY_SECONDS)
 
 
 def read_confirmed(read: Callable[[], ScopesReading]) -> ScopesReading:

@@ -5,9 +5,11 @@ import time
 from collections.abc import Collection, Sequence
 
 from etcd_component.advice.clients import PATRONI
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.database_servers import IF_CUT_OFF, WITH_CONFIGURATION
 from etcd_component.advice.text import Text, join
 from etcd_component.plan.types import ClusterPlan, MemberAction
+from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.discovery import discovery_seconds
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.text.words import join_words, some_of
@@ -17,6 +19,8 @@ _MOST = 8
 _ADVICE = Text("Run {etcd-cluster:status}.")
 _SAME, _SAME_PRIMARY = "the same primary and timeline as before", "the same primary as before"
 _BY_KEYS = "a primary, according to Patroni's keys"
+_PROMOTED = "promoted"
+"""A leader's role during the cycle after its promotion. Its key still has the previous timeline."""
 
 
 def compare_primaries(
@@ -59,6 +63,52 @@ def compare_primaries(
     if troubles:
         lines.append(_ADVICE)
     return f"Cluster {cluster}: " + join("\n  ", lines), bool(troubles)
+
+
+def find_lost_primaries(
+    before: ScopesReading,
+    after: ScopesReading,
+    stopped: Collection[str] | None,
+    accepted: Collection[str],
+) -> list[str]:
+    """Return the names of the scopes that had a primary, and have lost or changed it since.
+
+    `stopped` is as for `compare_primaries`, and `accepted` is `etcd_accept_demotion`. A leader that
+    was already silent before counts as no primary, although its key has not expired yet. So a loss
+    fails only one update.
+    """
+    if before.is_stale or after.error:
+        return []
+    return [
+        old.name
+        for old in before.scopes
+        if _has_primary(old) and not _has_stopped(old, None)
+        if not is_accepted(old.prefix, accepted) and _has_lost_primary(old, after, stopped)
+    ]
+
+
+def _has_lost_primary(old: Scope, after: ScopesReading, stopped: Collection[str] | None) -> bool:
+    new = after.scope(old.prefix) or Scope(old.prefix)
+    # Without a quorum, no leader can renew its key.
+    if after.is_stale or not new.leading or _has_stopped(new, stopped):
+        # A paused Patroni keeps its primary without etcd, if it saw the pause before it lost etcd.
+        leader = new.leading or old.leading
+        is_paused = bool(leader and leader.is_paused) and new.is_paused is not False
+        return not (is_paused and new.leader in {"", old.leader})
+    if new.is_standby and old.is_standby and old.leader == new.leader:
+        return not _has_primary(new)  # Its timeline follows the cluster from which it replicates.
+    return not _has_primary(new) or bool(_describe_change(old, new))
+
+
+def describe_failure(scopes: Sequence[str]) -> str:
+    """Return the error of an update during which these scopes have lost or changed the primary."""
+    return Coded(
+        "primary-not-kept",
+        "PostgreSQL has lost or changed its primary during this update, in {scopes}. The edit"
+        " itself is applied, so the next update passes. A switchover by hand looks the same. Fix:"
+        " run {etcd-cluster:status}, and follow its advice",
+        scopes=f"the {'scopes' if scopes[1:] else 'scope'} {some_of(scopes, _MOST)}",
+    )
 
 
 def describe_unproven(cluster: str, reason: str) -> str:
@@ -117,12 +167,16 @@ def _has_primary(scope: Scope) -> bool:
     return leader.is_running and (leader.is_primary or leader.role == "standby_leader")
 
 
-def _describe_trouble(old: Scope, new: Scope, stopped: Collection[str] | None) -> str:
+def _has_stopped(scope: Scope, stopped: Collection[str] | None) -> bool:
+    """Return whether the leader no longer renews its key."""
     if stopped is None:
-        has_stopped, when = bool(new.leading and new.is_silent(new.leading)), "in time"
-    else:
-        has_stopped = old.prefix in stopped
-        when = "since the last change, so the update could not tell"
+        return bool(scope.leading and scope.is_silent(scope.leading))
+    return scope.prefix in stopped
+
+
+def _describe_trouble(old: Scope, new: Scope, stopped: Collection[str] | None) -> str:
+    has_stopped = _has_stopped(new, stopped)
+    when = "in time" if stopped is None else "since the last change, so the update could not tell"
     # Treat the scope as paused only if its leader has seen the pause too. A leader that lost etcd
     # before the pause still demotes its PostgreSQL.
     leader = new.leading or old.leading
@@ -147,11 +201,18 @@ def _describe_change(old: Scope, new: Scope) -> str:
     if old.leader != new.leader:
         change = f"has changed its primary from {old.leader} to {new.leader}"
         return f"{change}, and went {timelines}" if timelines else change
+    if _is_just_promoted(new) and not _is_just_promoted(old):
+        return f"has the same primary, {new.leader}, but had to promote it again"
     return timelines and f"has the same primary, {new.leader}, but went {timelines}"
 
 
+def _is_just_promoted(scope: Scope) -> bool:
+    return scope.leading is not None and scope.leading.role == _PROMOTED
+
+
 def _timeline(scope: Scope) -> int:
-    return scope.leading.timeline if scope.leading else 0
+    """Return the leader's timeline; 0 if it is unknown."""
+    return scope.leading.timeline if scope.leading and not _is_just_promoted(scope) else 0
 
 
 def _clusters_have(count: int) -> str:

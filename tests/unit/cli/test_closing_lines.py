@@ -6,7 +6,7 @@ from functools import partial
 import pulumi
 import pytest
 
-from etcd_component.advice.message import Message, Rank, ShownMessages
+from etcd_component.advice.message import FAILS_WHEN_APPLIED, Message, Rank, ShownMessages
 from etcd_component.cli.engine.messages import Messages
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.progress import Progress
@@ -32,15 +32,15 @@ def update(monkeypatch, capsys):
 
     run_under_cli(monkeypatch)
 
-    def run(*edit, status=0, is_in_doubt=False):
+    def run(*edit, status=0, is_in_doubt=False, code=""):
         stack, reporter = in_run(planned(*edit), is_preview=False), Reporter(None)
         monkeypatch.setattr(pulumi, "info", partial(send, "info"))
         monkeypatch.setattr(pulumi, "warn", partial(send, "warning"))
         reporter.show_client_notices(stack)
         reporter.warn(*demotions.warn_of_possible(stack))
-        display.summary("The outcome.")
+        display.summary("The outcome.", on_success="The outcome. All is done.")
         if is_in_doubt:
-            display.summary("Another primary.", Rank.URGENT)
+            display.summary("Another primary.", Rank.URGENT, code=code)
         above = capsys.readouterr().out
         report.conclude(status, with_diff=False)
         closing = capsys.readouterr().out.partition("The outcome.")[2]
@@ -62,6 +62,13 @@ def test_a_precaution_is_named_again_only_after_trouble(update, trouble):
     above, closing = update(used(), NEW_ROOT, **trouble)
     assert "demotes its primary" in above
     assert ("demotes its primary" in closing) is bool(trouble)
+
+
+@pytest.mark.parametrize("code", ["", FAILS_WHEN_APPLIED])
+def test_an_update_that_fails_only_for_a_primary_is_told_as_done(update, code):
+    _, closing = update(used(), NEW_ROOT, status=1, is_in_doubt=True, code=code)
+    assert ("All is done." in closing) is bool(code)
+    assert "demotes its primary" in closing
 
 
 def test_of_a_pause_only_its_end_is_left(update):

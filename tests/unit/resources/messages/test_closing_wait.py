@@ -1,4 +1,4 @@
-"""An update waits for the renewal of leader keys unless it has touched nothing."""
+"""An update waits for Patroni's leaders unless it has touched nothing, and fails for a lost one."""
 
 import asyncio
 from concurrent.futures import Future
@@ -7,8 +7,10 @@ from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import AsyncMock, Mock
 
+import pulumi
 import pytest
 
+from etcd_component.advice.message import FAILS_WHEN_APPLIED
 from etcd_component.model import Delivery
 from etcd_component.model.login import Transport
 from etcd_component.resources.delivery import after_steps
@@ -18,6 +20,7 @@ from etcd_component.resources.review.result import PatroniBaseline, ReviewedClus
 from etcd_component.resources.steps import leader_zone
 from etcd_component.resources.steps.servers import Servers
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import parse
@@ -184,3 +187,72 @@ def test_a_package_for_another_language_waits_after_a_slow_leader_transfer(waits
     monkeypatch.setattr(primaries, "pulumi", package)
     monkeypatch.setattr(leader_zone, "_transfer_and_report", transfer)
     assert waits(ZONED, ZONED)
+
+
+def led_by(name):
+    servers = (Server(name, is_primary=True),)
+    return ScopesReading((Scope("/pg/main/", servers=servers, leader=name, name="main"),))
+
+
+@pytest.fixture
+def shown(monkeypatch):
+    """The messages about a changed primary."""
+    found = []
+
+    def show(message):
+        if "has changed its primary from a to b" in str(message):
+            found.append(message)
+
+    monkeypatch.setattr(primaries.display, "show", show)
+    return found
+
+
+@pytest.fixture
+def switch_over(monkeypatch):
+    """Give a function that runs a program, and returns the context of its deletions."""
+
+    def update(model=None, **baseline):
+        managers, reading = [nullcontext], Future()
+        reading.set_result(led_by("a"))
+        monkeypatch.setattr(primaries.interceptor, "around_deletions", managers.append)
+        monkeypatch.setattr(primaries, "_read_again", lambda *_, **__: (led_by("b"), set()))
+
+        def program():
+            patroni = PatroniBaseline(reading, required_wait=lambda _: None, **baseline)
+            run.current().state(ReviewedClusters)["etcd"] = ReviewResult(patroni=patroni)
+
+        record(model or cluster(1), program=program)
+        return managers[-1]()
+
+    return update
+
+
+def test_a_changed_primary_fails_the_update_after_its_deletions(switch_over, shown):
+    deleted = []
+    with pytest.raises(pulumi.RunError, match="in the scope main"), switch_over():
+        deleted.append("a user")
+    assert deleted
+    assert [each.code for each in shown] == [FAILS_WHEN_APPLIED]
+
+
+@pytest.mark.parametrize(
+    "excuse", [{"is_recovery": True}, {"model": cluster(1, accept_demotion=("main",))}]
+)
+def test_a_recovery_and_an_acceptance_only_warn(switch_over, shown, excuse):
+    with switch_over(**excuse):
+        pass
+    assert [each.code for each in shown] == [""]
+
+
+def test_an_update_with_another_error_is_not_called_applied(switch_over, shown):
+    with pytest.raises(pulumi.RunError, match="a failed step"), switch_over():
+        raise pulumi.RunError("a failed step")
+    assert [each.code for each in shown] == [""]
+
+
+def test_a_package_for_another_language_only_warns(switch_over, shown, monkeypatch):
+    runtime = SimpleNamespace(get_root_resource=lambda: None, is_dry_run=lambda: False)
+    monkeypatch.setattr(primaries, "pulumi", SimpleNamespace(runtime=runtime, Output=pulumi.Output))
+    with switch_over():
+        pass
+    assert [each.code for each in shown] == [""]

@@ -12,8 +12,10 @@ from etcd_component.status.collect import renewals
 from etcd_component.status.output.primaries import (
     advise_on_new_voters,
     compare_primaries,
+    describe_failure,
     describe_planned_destroy,
     describe_unchecked,
+    find_lost_primaries,
 )
 from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.plans import plan_of
@@ -36,6 +38,8 @@ def scope(leader="a", name="main", **fields):
         (scope(), scope(is_primary=False, role="standby_leader"), "the same primary and", False),
         (scope(), scope(timeline=2), "same primary, a, but went from timeline 1 to 2", True),
         (scope(), scope("b", timeline=2), "main has changed its primary from a to b", True),
+        (scope(), scope(role="promoted"), "same primary, a, but had to promote it again", True),
+        (scope(role="promoted"), scope(timeline=2), "has the same primary as before", False),
         (scope(""), scope(), "has a primary again", False),
         (scope(""), scope(""), "still has no leader", True),
         (scope(), scope(""), "has lost its leader a", True),
@@ -74,6 +78,90 @@ def test_without_the_wait_only_the_keys_are_reported(old, new, words, warns):
 )
 def test_unconfirmed_keys_are_not_compared(after):
     assert "could not tell" in compare_primaries("etcd", ScopesReading((scope(),)), after, ())[0]
+
+
+PAUSED = scope(is_paused=True)
+STANDBY = {"is_primary": False, "role": "standby_leader"}
+
+
+def standby(*leader, **fields):
+    return replace(scope(*leader, **STANDBY | fields), is_standby=True)
+
+
+def lost(old, new, *, has_stopped=False, accepted=(), **after):
+    stopped = [old.prefix] if has_stopped else []
+    readings = ScopesReading((old,)), ScopesReading((new,), **after)
+    return find_lost_primaries(*readings, stopped, accepted)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "how"),
+    [
+        (scope(), scope("b"), {}),
+        (scope(), scope(timeline=2), {}),
+        (scope(), scope(role="promoted"), {}),
+        (scope(), scope(""), {}),
+        (scope(), scope(name="other"), {}),
+        (scope(), scope(is_running=False), {}),
+        (scope(), scope(is_primary=False), {}),
+        (scope(lease_age=13), scope(), {"has_stopped": True}),
+        (scope(), scope(), {"is_stale": True}),
+        (scope(), replace(scope(), is_paused=True), {"has_stopped": True}),
+        (PAUSED, scope("b", is_paused=True), {}),
+        (PAUSED, scope(""), {}),
+        (replace(scope(), system_id="1"), replace(scope(), system_id="2"), {}),
+        (standby(), standby("b"), {}),
+    ],
+)
+def test_a_lost_or_changed_primary_counts_unless_it_is_accepted(old, new, how):
+    assert lost(old, new, accepted=["other"], **how) == ["main"]
+    assert lost(old, new, accepted=["main"], **how) == []
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "how"),
+    [
+        (scope(), scope(), {}),
+        (scope(), scope(timeline=0), {}),
+        (scope(), scope(""), {"error": "no answer"}),
+        (PAUSED, PAUSED, {"has_stopped": True}),
+        (scope(), PAUSED, {"has_stopped": True}),
+        (PAUSED, scope("", is_paused=True), {}),
+        (PAUSED, scope(name="other"), {}),
+        (standby(), standby(timeline=2), {}),
+    ],
+)
+def test_a_primary_that_is_kept_or_unseen_does_not_count(old, new, how):
+    assert lost(old, new, **how) == []
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        (scope(""), scope("")),
+        (scope(""), scope("b")),
+        (scope(lease_age=14), scope("")),
+        (scope(lease_age=14), scope("b", timeline=2)),
+        (scope(is_running=False), scope(timeline=2)),
+        (scope(role="promoted"), scope(role="promoted")),
+        (scope(role="promoted"), scope(timeline=2)),
+    ],
+)
+def test_the_aftermath_of_an_earlier_loss_does_not_count(old, new):
+    assert lost(old, new) == []
+
+
+def test_outdated_keys_prove_no_earlier_primary():
+    before = ScopesReading((scope(),), is_stale=True)
+    assert find_lost_primaries(before, ScopesReading((scope("b"),)), (), ()) == []
+
+
+def test_the_words_for_a_primary_that_was_not_kept():
+    assert describe_failure(["main", "other"]) == (
+        "PostgreSQL has lost or changed its primary during this update, in the scopes main and"
+        " other. The edit itself is applied, so the next update passes. A switchover by hand looks"
+        " the same. Fix: run `etcd-cluster status`, and follow its advice"
+    )
 
 
 def test_an_update_after_an_outage_says_that_it_has_not_checked_a_declared_patroni():
@@ -126,11 +214,12 @@ def test_a_destroy_tells_unknown_from_unused():
 @pytest.mark.parametrize(
     ("age", "election", "seconds", "has_stopped"),
     [
-        (lambda now: now + 1, 99, 14, True),
+        (lambda now: now + 1, 99, 24, True),
+        (lambda now: (now + 1) % 20, 99, 19, False),
         (lambda now: (now + 6) % 10, 99, 4, False),
-        (lambda now: now + 15, 99, 14, True),
+        (lambda now: now + 15, 99, 24, True),
         (lambda now: (now + 15) % 17, 99, 2, False),
-        (lambda now: now if now < 5 else now - 5, 5, 19, True),
+        (lambda now: now if now < 5 else now - 5, 5, 29, True),
     ],
 )
 @pytest.mark.parametrize("leader_before", ["a", ""])
