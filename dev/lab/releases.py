@@ -31,6 +31,12 @@ RECOMMENDED = minors.RECOMMENDED.tested_release
 VERSIONS = (DEFAULT, *(version for version in ASCENDING if version != DEFAULT))
 """The releases that a stack on the lab can have, the default first."""
 
+LEARNER_PREFIXES = dict.fromkeys(ASCENDING, "unixs:///") | {
+    minors.SUPPORTED["3.5"].tested_release: "https://",
+    minors.SUPPORTED["3.6"].tested_release: "unixs://",
+}
+"""What precedes the address in a learner's client URL, by release."""
+
 OLDEST = "3.6.0"
 """A release with each former behaviour in `etcd_api.versions`. Only slow tests build it."""
 

@@ -12,6 +12,7 @@ from typing import Any
 from dev.clients.monitor import MonitorClient
 from dev.driver.run import Outcome
 from dev.driver.secrets import exposed_secrets
+from dev.lab.releases import LEARNER_PREFIXES
 from dev.waiting import TimedOut, anything, eventually
 from dev.walk import defragmentations
 from dev.walk.clients import Clients, Report
@@ -61,7 +62,7 @@ def members_are(site: Site, cluster: Cluster) -> None:
     expected = {
         cluster.name(seq): (
             host.learner,
-            [f"{_scheme(cluster, host)}://{site.addresses[host.node]}:{port}"],
+            [f"{_url_prefix(cluster, host)}{site.addresses[host.node]}:{port}"],
             [f"https://{site.addresses[host.node]}:{peer_port}"],
         )
         for seq, host in cluster.members.items()
@@ -73,9 +74,9 @@ def members_are(site: Site, cluster: Cluster) -> None:
     require("members", actual, expected)
 
 
-def _scheme(cluster: Cluster, host: Host) -> str:
-    """Return the scheme of a member's client URL. A learner hides from Patroni with `unixs`."""
-    return "unixs" if host.learner and cluster.has_patroni else "https"
+def _url_prefix(cluster: Cluster, host: Host) -> str:
+    """Return what precedes the address in a member's client URL. A learner hides from Patroni."""
+    return LEARNER_PREFIXES[cluster.variables["etcd_version"]] if host.learner else "https://"
 
 
 def is_healthy(site: Site) -> None:

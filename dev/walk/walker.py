@@ -22,7 +22,7 @@ from dev.walk.steps import Step
 _PATIENCE = 30
 """Seconds to wait for members to recover, before the update is repeated."""
 
-_BY_NODES = ("answers", "minor", "quorum", "unpromoted")
+_BY_NODES = ("answers", "minor", "quorum")
 """Refusals by nodes, which come after other parts of the update are done."""
 
 

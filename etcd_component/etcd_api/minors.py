@@ -65,6 +65,8 @@ class Minor(NamedTuple):
     After FailedPrecondition, Patroni keeps using the learner. After Unavailable, Patroni tries the
     next member.
     """
+    advertises_urls_without_host: bool
+    """Whether etcd starts with a client URL like `unixs:///PATH`: `checkHostURLs` in `embed`."""
     has_api_v2: bool
     """Whether `enable-v2` has an effect."""
     alarm_names_corrupt_member: bool
@@ -145,6 +147,7 @@ SUPPORTED = index_by_name(
         defrag_at_start_key="experimental-bootstrap-defrag-threshold-megabytes",
         starts_from_snap_file=True,
         learner_traps_patroni=False,
+        advertises_urls_without_host=False,
         has_api_v2=True,
         alarm_names_corrupt_member=False,
         upgrade_meets_old_entries=False,
@@ -176,6 +179,7 @@ SUPPORTED = index_by_name(
         defrag_at_start_key="bootstrap-defrag-threshold-megabytes",
         starts_from_snap_file=True,
         learner_traps_patroni=True,
+        advertises_urls_without_host=False,
         has_api_v2=False,
         alarm_names_corrupt_member=True,
         upgrade_meets_old_entries=False,
@@ -211,6 +215,7 @@ SUPPORTED = index_by_name(
         defrag_at_start_key="bootstrap-defrag-threshold-megabytes",
         starts_from_snap_file=False,
         learner_traps_patroni=True,
+        advertises_urls_without_host=True,
         has_api_v2=False,
         alarm_names_corrupt_member=True,
         upgrade_meets_old_entries=True,

@@ -5,8 +5,8 @@
 
 from dataclasses import dataclass, field
 
-from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.terms import Terms
+from etcd_component.etcd_api import hidden_urls
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import deprecated
 from etcd_component.model.etcd_keys import etcd_key
@@ -207,7 +207,13 @@ class Cluster:
 
     def hides(self, instance: Instance) -> bool:
         """Return whether the instance is a learner that hides its client URL from Patroni."""
-        return instance.learner and any(each.kind == PATRONI for each in self.settings.clients)
+        return instance.learner and hidden_urls.must_hide(self.settings.version)
+
+    def url_form_of(self, instance: Instance) -> hidden_urls.UrlForm:
+        """Return the form in which the instance advertises its client URL."""
+        if self.hides(instance):
+            return hidden_urls.hidden_form(self.settings.version)
+        return hidden_urls.UrlForm.REAL
 
     def peers_of(self, instance: Instance) -> str:
         """Return the other instances, except lost ones, as `name=peer-url,...`."""

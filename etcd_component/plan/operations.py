@@ -53,7 +53,7 @@ def only_removes_clients(plan: ClusterPlan) -> bool:
         return False
     operations = {each.operation for each in plan.operations}.difference(DETAILS)
     if all(each.changes_only_scheme for each in plan.restarting):
-        # Ignore restarts that only change the scheme of a learner's client URL, because an update
+        # Ignore restarts that only change the form of a learner's client URL, because an update
         # that skips an unreachable machine postpones those restarts.
         operations.discard(Operation.RESTART)
     return not (previous.under_way or operations)

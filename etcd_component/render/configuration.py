@@ -18,7 +18,7 @@ def etcd_config(cluster: Cluster, instance: Instance) -> str:
     etcd silently ignores unknown keys, so the file holds only keys of the declared version.
     Source: `server/embed/config.go` of each etcd release.
     """
-    options, url = cluster.settings.options, instance.client_url
+    options, url_form = cluster.settings.options, cluster.url_form_of(instance)
     return yaml_text.dump(
         {
             "name": instance.name,
@@ -28,7 +28,7 @@ def etcd_config(cluster: Cluster, instance: Instance) -> str:
                 f"https://{host}:{instance.client_port}" for host in instance.client_listen_hosts
             ),
             "initial-advertise-peer-urls": instance.peer_url,
-            "advertise-client-urls": hidden_urls.hide(url) if cluster.hides(instance) else url,
+            "advertise-client-urls": hidden_urls.convert(instance.client_url, url_form),
             **_settings(cluster.settings),
             **_transport(cluster),
             **_token(cluster),

@@ -13,6 +13,7 @@ import yaml
 
 from etcd_component import model
 from etcd_component.debug_log.errors import expecting
+from etcd_component.etcd_api import hidden_urls
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.etcd_keys import key_of
@@ -94,7 +95,7 @@ def _instance(record: ClusterRecord, name: str, config: Mapping[str, Any]) -> mo
         model.Node(recorded.address, recorded.login),
         learner=recorded.is_learner,
         data_dir=recorded.data_dir,
-        client_port=urlsplit(config["advertise-client-urls"]).port,
+        client_port=urlsplit(hidden_urls.reveal(config["advertise-client-urls"])).port,
         peer_port=urlsplit(config["initial-advertise-peer-urls"]).port,
         exporter_port=as_number(first_group(r"^ListenStream=.*:(\d+)$", units)),
         zone=record.zones.by_instance.get(name),

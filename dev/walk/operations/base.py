@@ -29,7 +29,6 @@ REASONS = {
     "quorum": "quorum",
     "rename": "a cluster cannot be renamed",
     "safeguard": "protected|marked for protection",
-    "unpromoted": "is a learner. Delete etcd_learner",
 }
 """Kinds of refusals, and what the messages of each contain (regular expressions)."""
 

@@ -75,7 +75,6 @@ def _refusal(before: Cluster, after: Cluster) -> str:
         "number": any(after.hosts[seq].node in taken for seq in joining),
         "joins": changed("etcd_version") and joining,
         "former": changed("etcd_root_password_generation") and removes,
-        "unpromoted": changed("etcd_version") and before.learners,
     }
     return next((reason for reason, is_so in applies.items() if is_so), "")
 

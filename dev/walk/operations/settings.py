@@ -49,11 +49,9 @@ class ChangeVersion(Operation):
 
     def draw(self, cluster: Cluster, random: Random) -> Arguments | None:
         others = [version for version in ASCENDING if version != cluster.variables["etcd_version"]]
-        return None if cluster.learners else {"version": random.choice(others)}
+        return {"version": random.choice(others)}
 
     def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
-        if cluster.learners:
-            return None
         old = ASCENDING.index(cluster.variables["etcd_version"])
         skipped = abs(ASCENDING.index(arguments["version"]) - old) > 1
         after = cluster.using(etcd_version=arguments["version"])

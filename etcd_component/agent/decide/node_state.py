@@ -171,8 +171,6 @@ class NodeState:
     """
     hides_client_url: bool = False
     """Whether etcd is to start with a hidden client URL, whatever URL its settings name."""
-    awaits_promotion: bool = False
-    """Whether a join has hidden the learner's client URL, and has not seen its promotion yet."""
 
     # ---- rejoins
     rejoin_done: int = 0

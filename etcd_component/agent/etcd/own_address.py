@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.agent.system import host, resolver
-from etcd_component.etcd_api import connection
+from etcd_component.etcd_api import connection, hidden_urls
 from etcd_component.etcd_api.errors import Unresolved
 from etcd_component.shared.io import files
 from etcd_component.shared.values.parsing import value_in
@@ -31,7 +31,7 @@ def local_substitute(configuration: str, name: str | None, port: int | None) -> 
         ("initial-advertise-peer-urls", "listen-peer-urls"),
         ("advertise-client-urls", "listen-client-urls"),
     ):
-        own = urlsplit(value_in(configuration, advertised))
+        own = urlsplit(hidden_urls.reveal(value_in(configuration, advertised)))
         if (own.hostname, own.port) != (name, port):
             continue
         urls = value_in(configuration, listening).split(",")

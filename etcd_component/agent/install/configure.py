@@ -17,6 +17,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.service_account import make_user
 from etcd_component.agent.upgrade import version_change
+from etcd_component.etcd_api import hidden_urls
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.machine.paths import Paths
@@ -65,7 +66,7 @@ def run(run: Run[VersionOptions]) -> None:
     trust = Trust(files.read_text(paths.settings), files.read_text(paths.pki / "ca.crt"))
     refuse_unsafe_logins(state, trust, trust._replace(configuration=desired["etcd.yaml"]))
     _note_new_endpoint(paths, desired["etcd.yaml"])
-    _keep_learner_hidden(paths, desired["etcd.yaml"])
+    _keep_learner_hidden(paths, desired["etcd.yaml"], run.options.version)
     files.atomic_write(paths.settings, desired["etcd.yaml"])
     # During a change of the minor version, leave the configuration that etcd reads as it is until
     # the member switches. The exception is a member with a new address: it cannot run with the old
@@ -99,17 +100,15 @@ def _note_new_endpoint(paths: Paths, desired: str) -> None:
         markers.begin_endpoint_change(paths)
 
 
-def _keep_learner_hidden(paths: Paths, desired: str) -> None:
-    """Keep a learner hidden from Patroni when its new settings have the real client URL.
+def _keep_learner_hidden(paths: Paths, desired: str, version: str) -> None:
+    """Keep a learner hidden from Patroni when it gets the settings of a voter.
 
-    A hidden learner advertises a URL that Patroni ignores (`etcd_api.hidden_urls`). It may restart
-    before it has caught up, and must not be visible then. Its promotion reveals the URL. If it
-    stays a learner, because the cluster no longer has a client of kind `patroni`, the command
-    `rollout` reveals the URL.
+    It may restart before it has caught up, and must not be visible then. Its promotion reveals the
+    URL. `version` is the release of etcd that the `desired` settings are for.
     """
     was_hidden = hides_client_url(files.read_text(paths.settings))
-    if was_hidden and not hides_client_url(desired):
-        markers.begin_hiding(paths, awaits_promotion=False)
+    if was_hidden and not hides_client_url(desired) and hidden_urls.must_hide(version):
+        markers.begin_hiding(paths)
 
 
 def _has_run_here(state: NodeState) -> bool:

@@ -79,7 +79,7 @@ def add(
     # Hide the new learner from Patroni. Skip that for a founder (a voter of the initial cluster)
     # that starts late: it is a voter from the beginning.
     if not (former and former.is_voter and decision is admission.Admission.COMPLETE):
-        learner.hide_until_promotion(run, instance)
+        learner.hide_until_promotion(run, instance, run.options.version)
     bootstrap.prepare(run, instance, EXISTING, listed)
     # The member is not ready until it has received all data from the others, so watch and report
     # its progress.

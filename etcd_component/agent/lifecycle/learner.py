@@ -1,7 +1,7 @@
 """A joining learner: its progress, and its promotion to a voter.
 
-Patroni fails if it picks a learner. So a learner is hidden: it advertises a client URL that Patroni
-ignores (`etcd_api.hidden_urls`) until just before its promotion.
+Patroni fails if it picks a learner of etcd 3.6 or later. So such a learner is hidden: it advertises
+a URL to which Patroni cannot connect (`etcd_api.hidden_urls`) until just before its promotion.
 """
 
 from __future__ import annotations
@@ -15,14 +15,16 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.decide import admission
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.lifecycle import bootstrap, peer_port
-from etcd_component.agent.member.installation import client_url
+from etcd_component.agent.member.installation import client_url, software
 from etcd_component.agent.member.process import readiness
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api import hidden_urls
 from etcd_component.etcd_api.errors import ApiError, NotALearner
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, complain, doing, progress, refuse, refusing
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.members.configuration import hides_client_url
 from etcd_component.shared.operations.verdict import RefuseVerdict
 from etcd_component.shared.values.sizes import MIB
 
@@ -119,22 +121,28 @@ def must_be_promoted(run: Run[JoinOptions], instance: Instance, client: EtcdClie
     return decision is admission.RoleChange.PROMOTE
 
 
-def hide_until_promotion(run: Run[JoinOptions], instance: Instance) -> None:
-    """Hide a joining member from Patroni, unless it is declared as a permanent learner.
+def hide_until_promotion(run: Run[JoinOptions], instance: Instance, version: str) -> None:
+    """Hide a joining member from Patroni, if the `version` with which it starts requires that.
 
     The configuration of a permanent learner already says whether it is hidden.
     """
-    if not run.options.learner:
+    if not run.options.learner and hidden_urls.must_hide(version):
         client_url.hide(instance.paths)
 
 
 def end_hiding_before_rollout(instance: Instance, state: NodeState, client: EtcdClient) -> None:
-    """Stop hiding the client URL before a rollout, unless the learner awaits its promotion.
+    """Let the restart load the URL that the settings name, unless Patroni could be stuck on it."""
+    paths = instance.paths
+    if state.has_hiding_marker and (
+        hides_client_url(files.read_text(paths.settings))
+        or not _must_hide(instance)
+        or bootstrap.query_role(instance, client) == admission.VOTER
+    ):
+        client_url.end_hiding(paths)
 
-    The restart then loads the URL that the settings name.
-    """
-    if not state.awaits_promotion or bootstrap.query_role(instance, client) == admission.VOTER:
-        client_url.end_hiding(instance.paths)
+
+def _must_hide(instance: Instance) -> bool:
+    return hidden_urls.must_hide(software.linked_version(instance.paths))
 
 
 def promote(run: Run[JoinOptions], instance: Instance, session: Session) -> Instance:
@@ -205,7 +213,11 @@ def _hide_again(instance: Instance, client: EtcdClient, members: Sequence[Member
     """
     paths, seen = instance.paths, _find_own_entry(instance, client)
     try:
-        if (seen and seen.is_voter) or _is_listed_as_voter(instance, client, members):
+        if (
+            not _must_hide(instance)
+            or (seen and seen.is_voter)
+            or _is_listed_as_voter(instance, client, members)
+        ):
             client_url.end_hiding(paths)
             return
         client_url.hide(paths)

@@ -48,7 +48,7 @@ def resume(run: Run[JoinOptions], instance: Instance, state: NodeState, session:
         if state.was_joining:
             # Hide the learner from Patroni here too, because releases up to 0.9 began a join with
             # the real client URL.
-            learner.hide_until_promotion(run, instance)
+            learner.hide_until_promotion(run, instance, software.linked_version(instance.paths))
         readiness.start_member(run, instance, session.client, run.waits.start, watch)
     if learner.must_be_promoted(run, instance, session.client):
         members = session.client.members_or_none(instance.peer_url, 10) or ()

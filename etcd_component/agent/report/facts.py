@@ -44,7 +44,7 @@ from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, print_json, render_for_reader
 from etcd_component.shared.machine.paths import PROGRAM, Paths
-from etcd_component.shared.members.configuration import hides_client_url, with_client_url
+from etcd_component.shared.members.configuration import url_form_in, with_url_form
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts, FormerMember
 
 if TYPE_CHECKING:
@@ -126,7 +126,7 @@ def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
     if state.hides_client_url:
         # The status compares this text with the stack, so undo the temporary hiding of the client
         # URL, which would look like an edit by hand.
-        configuration = with_client_url(configuration, hidden=hides_client_url(settings))
+        configuration = with_url_form(configuration, url_form_in(settings))
     return replace(
         facts,
         version=software.linked_version(paths) or "none",

@@ -101,13 +101,9 @@ def _lines(peers: Iterable[Peer]) -> str:
 # ---- a learner's client URL
 
 
-def begin_hiding(paths: Paths, *, awaits_promotion: bool) -> None:
-    """Hide the client URL until the member's promotion, or else until its next rollout.
-
-    `member.installation.client_url` explains the hiding. A rollout is the rolling restart of an
-    update.
-    """
-    files.atomic_write(paths.hidden, "until its promotion\n" if awaits_promotion else "")
+def begin_hiding(paths: Paths) -> None:
+    """Hide the client URL until the member's promotion. See `member.installation.client_url`."""
+    files.atomic_write(paths.hidden, "until its promotion\n")
     files.remove(paths.revealed)
 
 

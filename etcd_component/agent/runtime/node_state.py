@@ -68,7 +68,6 @@ def read(paths: Paths) -> NodeState:
         bootstrap_permit=_bootstrap_permit(paths),
         has_hiding_marker=has_hiding_marker,
         hides_client_url=has_hiding_marker and not paths.revealed.exists(),
-        awaits_promotion=files.has_content(paths.hidden),
         is_in_use=is_in_use,
         has_safeguard=is_in_use and files.read_text(paths.guard) != SAFEGUARD_OFF,
         repair_done=_number(paths.repaired),

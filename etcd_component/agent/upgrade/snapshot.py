@@ -39,9 +39,10 @@ def take_if_leader(run: Run, instance: Instance, change: VersionChange) -> None:
     if not change.is_upgrade or change.has_begun:
         return
     session = Session.from_run(run)
-    session.choose([instance.client_url])
+    session.choose_near(instance)  # A learner accepts no login, so it asks a voter.
     status = session.require_status()
-    if status.leader == status.member_id:
+    own = instance.find_own_entry(session.members())
+    if own and own.id == status.leader:
         take(session, instance.paths, change, status)
     seen = LeaderSeen(change.version, status.leader, status.term, time.time())
     markers.note_leader(instance.paths, str(seen))

@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping
 from types import MappingProxyType
 
 from etcd_component import render
+from etcd_component.etcd_api.hidden_urls import UrlForm
 from etcd_component.model import Cluster, Instance, Node
 from etcd_component.plan.machines import nodes
 from etcd_component.plan.members import moves
@@ -18,7 +19,7 @@ from etcd_component.plan.types import (
     UndeclaredMember,
     UnfinishedDestroy,
 )
-from etcd_component.shared.members.configuration import hides_client_url, quota_in, with_client_url
+from etcd_component.shared.members.configuration import hides_client_url, quota_in, with_url_form
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord, RolloutRecord
 
@@ -33,7 +34,7 @@ def build_plan(
     destroy: UnfinishedDestroy | None,
     postponed: Collection[str],
 ) -> Mapping[str, MemberPlan]:
-    """Plan each declared instance. The `postponed` learners keep the scheme of their client URL."""
+    """Plan each declared instance. The `postponed` learners keep the form of their client URL."""
     version, arrival = cluster.settings.version, _arrival_action(previous, cluster, mode)
     trusted = pki.trust.bundle, pki.token_key.public_key
     declared = {instance.name for instance in cluster.instances}
@@ -44,15 +45,12 @@ def build_plan(
     def member(instance: Instance) -> MemberPlan:
         applied = previous.instance(instance.name)
         files = MemberFiles(render.etcd_config(cluster, instance), render.unit(cluster, instance))
-        if instance.name in postponed:
-            files = _with_other_scheme(files)
+        rolled_out = _find_rolled_out(applied, version, files, *trusted)
+        if rolled_out and instance.name in postponed:
+            files = rolled_out
         is_promoted = applied.is_learner and not instance.learner
         is_outdated = _is_outdated(applied.rollout, version, files, *trusted)
-        changes_only_scheme = (
-            is_outdated
-            and applied.is_learner
-            and not _is_outdated(applied.rollout, version, _with_other_scheme(files), *trusted)
-        )
+        changes_only_scheme = is_outdated and rolled_out is not None
         repairs = nodes.begins_repair(applied, instance)
         is_reached = not (instance.lost or instance.is_absent)
         return MemberPlan(
@@ -139,10 +137,20 @@ def _action(applied: InstanceRecord, instance: Instance, arrival: MemberAction) 
     return MemberAction.SKIP if instance.is_absent else MemberAction.KEEP
 
 
-def _with_other_scheme(files: MemberFiles) -> MemberFiles:
-    """Return the files with a hidden client URL in place of a real one, or the reverse."""
-    hidden = not hides_client_url(files.config)
-    return files._replace(config=with_client_url(files.config, hidden=hidden))
+def _find_rolled_out(
+    applied: InstanceRecord, version: str, files: MemberFiles, bundle: str | None, key: str | None
+) -> MemberFiles | None:
+    """Return a learner's `files` with the form of the client URL that its last rollout had.
+
+    Return None for a voter, and if that rollout differs in anything but the form.
+    """
+    if not (applied.is_learner and applied.rollout):
+        return None
+    for form in UrlForm:
+        candidate = files._replace(config=with_url_form(files.config, form))
+        if not _is_outdated(applied.rollout, version, candidate, bundle, key):
+            return candidate
+    return None
 
 
 def _gets_new_files(applied: InstanceRecord, cluster: Cluster, files: MemberFiles) -> bool:

@@ -1,20 +1,18 @@
 """The warning for an update that stops a voter while Patroni can switch to a learner.
 
-A learner serves no client. It is *hidden* if it advertises a client URL that Patroni skips, and
-otherwise *visible*.
+A learner serves no client. It is *hidden* if it advertises a client URL to which Patroni cannot
+connect, and otherwise *visible*. An update starts no visible learner that Patroni could be stuck
+on, so only those that run already count.
 """
 
 from collections.abc import Iterator
-from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.etcd_api.members import Member
 from etcd_component.plan.delivery import tokens
 from etcd_component.plan.engine.replace_option import replaced_members
-from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import demotions
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan, names_of
@@ -42,7 +40,7 @@ def warn_before_voter_stops(stack: StackPlan) -> Iterator[PlanProblem]:
         seen = stack.observed.patroni.get(plan.cluster.name)
         if seen is None or not (seen.reading.scopes or demotions.declares_patroni(plan)):
             continue
-        for learner in filter(learners.can_be_picked, _list_learners(plan, seen)):
+        for learner in filter(learners.can_be_picked, seen.learners):
             if voters := _find_voters_stopping_beside(stack, plan, learner):
                 yield _build_warning(plan, learner, voters)
 
@@ -71,19 +69,6 @@ def _find_stopping_voters(stack: StackPlan, plan: ClusterPlan) -> list[str]:
     return [] if tokens.recovers_cluster(plan) else tokens.stopping_voters(stack, plan, down=())
 
 
-def _list_learners(plan: ClusterPlan, seen: PatroniView) -> list[ObservedMember]:
-    """Return the visible learners that run now, and those that the update starts as visible."""
-    found = [each for each in seen.learners if not each.error]
-    running = {member.name for each in found if (member := _find_declared(plan, each))}
-    for member in plan.present:
-        starts = member.action in {MemberAction.JOIN, MemberAction.ADOPT} or member.restarts
-        if starts and _stays_visible(plan, member) and member.name not in running:
-            urls = (member.instance.peer_url,), (member.instance.client_url,)
-            entry = ObservedMember.from_entry(Member(0, member.name, *urls, is_learner=True))
-            found.append(replace(entry, error="", version=plan.cluster.settings.version))
-    return found
-
-
 def _find_voters_stopping_beside(
     stack: StackPlan, plan: ClusterPlan, learner: ObservedMember
 ) -> list[str]:
@@ -110,7 +95,7 @@ def _find_voters_stopping_beside(
         return voters  # This run excludes the learner's steps, so the learner stays visible.
     if member.instance.learner and not member.instance.lost:
         if not member.is_hidden:
-            return voters  # The learner's configuration keeps it visible.
+            return voters  # The update postpones the hiding, or downgrades the learner to 3.5.
         if member.action is not MemberAction.ADOPT and not plan.hides_learners_first:
             # The learner is hidden at the end of phase 4, so omit only the voters of phase 5.
             return [name for name in voters if name not in names_of(plan.leaving)]
@@ -134,14 +119,10 @@ def _find_declared(plan: ClusterPlan, learner: ObservedMember) -> MemberPlan | N
 
 
 def _advise_if_lasting(plan: ClusterPlan, learner: ObservedMember) -> Remedy | None:
-    """Return the advice for a learner that stays visible after the update; None for any other."""
-    member = _find_declared(plan, learner)
-    if member is None:
-        is_leaving = learner.name in names_of(plan.leaving)
-        return None if is_leaving else learners.advise_on_unmanaged(learner)
-    if _stays_visible(plan, member):
-        return by_hand(Action.DECIDE, Text("first {hide}", hide=learners.HIDE_WITH_CLIENT))
-    return None
+    """Return the advice for an unmanaged learner, which no update hides; None for any other."""
+    if _find_declared(plan, learner) or learner.name in names_of(plan.leaving):
+        return None
+    return learners.advise_on_unmanaged(learner)
 
 
 def _advise_on_order(plan: ClusterPlan, learner: ObservedMember) -> str:
@@ -151,9 +132,3 @@ def _advise_on_order(plan: ClusterPlan, learner: ObservedMember) -> str:
     if not plan.hides_learners_first:
         return "this update must not wait for the learner, so pause Patroni if etcd takes writes"
     return Text("first run {pulumi:up} without options, and without the edit that stops a voter")
-
-
-def _stays_visible(plan: ClusterPlan, member: MemberPlan) -> bool:
-    """Return whether an instance is declared as a learner that is not hidden."""
-    instance = member.instance
-    return instance.learner and not (instance.lost or plan.cluster.hides(instance))

@@ -14,6 +14,7 @@ from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.shared.machine.node_services import SERVICES
+from etcd_component.shared.members.configuration import url_form_in
 from etcd_component.text.words import inflect, join_words, sentence
 
 
@@ -102,7 +103,7 @@ def _changes(
         if member.was_hidden:
             yield _Change("restart<s|> with <its|their> real client URL")
         yield _Change("<is|are> promoted from learner to voter")
-    elif member.is_hidden != cluster.hides(instance):
+    elif url_form_in(member.files.config) is not cluster.url_form_of(instance):
         yield _Change("keep<s|> <its|their> client URL until the next update")
     if member.is_rejoin_raised:
         yield _Change(
@@ -168,10 +169,7 @@ def _restart_changes(
                 Text(" ({differing})", differing=join_words(differing)),
             )
         )
-    if member.is_hidden and (member.changes_only_scheme or not member.was_hidden):
-        reasons.append(_Change("hide<s|> <its|their> client URL from Patroni"))
-    elif instance.learner and member.was_hidden and not member.is_hidden:
-        reasons.append(_Change("advertise<s|> <its|their> real client URL again"))
+    reasons += _url_form_changes(member, before)
     if (applied.config or {}).get(cluster.unit) != files.unit:
         reasons.append(_Change("get<s|> a new systemd unit"))
     if trust := changed_trust(plan.pki):
@@ -180,6 +178,17 @@ def _restart_changes(
     at_once = plan.pki.trust.changes_bundle and plan.pki.replaces_expired_ca
     manner = "at the same time" if at_once else "one after another"
     yield _Change(f"<restarts|restart {manner}>")
+
+
+def _url_form_changes(member: MemberPlan, before: str) -> Iterator[_Change]:
+    """Say how a learner's advertised client URL differs from that in the configuration `before`."""
+    if not member.is_hidden:
+        if member.instance.learner and member.was_hidden:
+            yield _Change("advertise<s|> <its|their> real client URL again")
+    elif member.was_hidden and url_form_in(before) is not url_form_in(member.files.config):
+        yield _Change("get<s|> another form of <its|their> hidden client URL")
+    elif member.changes_only_scheme or not member.was_hidden:
+        yield _Change("hide<s|> <its|their> client URL from Patroni")
 
 
 def _version_change(before: str, after: str, *, has_begun: bool = False) -> _Change:

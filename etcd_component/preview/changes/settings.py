@@ -5,6 +5,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from etcd_component.advice.text import parameter
+from etcd_component.etcd_api import hidden_urls
 from etcd_component.model import Instance
 from etcd_component.render import yaml_text
 
@@ -57,7 +58,7 @@ def _port_changes(old: Mapping[str, Any], instance: Instance) -> Iterator[str]:
         ("etcd_port", "advertise-client-urls", instance.client_port),
         ("etcd_peer_port", "initial-advertise-peer-urls", instance.peer_port),
     ):
-        if (former := urlsplit(str(old.get(key, ""))).port) not in (None, port):
+        if (former := urlsplit(hidden_urls.reveal(str(old.get(key, "")))).port) not in (None, port):
             yield parameter(name) + f" {former} -> {port}"
 
 

@@ -161,7 +161,7 @@ class Paths:
     still have the certificates from before the adoption.
     """
     hidden = _OfMember("hidden")
-    """While this file exists, a learner advertises its client URL in a form that Patroni skips.
+    """While this file exists, a learner advertises a client URL that Patroni cannot use.
 
     The file takes effect even if `settings` has the real URL.
     """

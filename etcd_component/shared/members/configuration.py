@@ -1,7 +1,7 @@
 """The limits and the client URL in the text of etcd's configuration file.
 
-A learner may *hide* its client URL: it advertises the URL with a scheme that Patroni skips. See
-`etcd_api.hidden_urls`.
+A learner may *hide* its client URL: it advertises the URL in a form to which Patroni cannot
+connect. See `etcd_api.hidden_urls`.
 """
 
 from __future__ import annotations
@@ -34,8 +34,12 @@ def hides_client_url(configuration: str) -> bool:
     return hidden_urls.is_hidden(value_in(configuration, _CLIENT_URL))
 
 
-def with_client_url(configuration: str, *, hidden: bool) -> str:
-    """Return the configuration with the hidden or the real form of its client URL."""
-    convert = hidden_urls.hide if hidden else hidden_urls.reveal
-    line = rf"""^({_CLIENT_URL}:\s*["']?)(\S+)"""
-    return re.sub(line, lambda m: m[1] + convert(m[2]), configuration, flags=re.MULTILINE)
+def url_form_in(configuration: str) -> hidden_urls.UrlForm:
+    """Return the form in which the member advertises its client URL."""
+    return hidden_urls.form_of(value_in(configuration, _CLIENT_URL))
+
+
+def with_url_form(configuration: str, form: hidden_urls.UrlForm) -> str:
+    """Return the configuration with its client URL in this form."""
+    line = re.compile(rf"""^({_CLIENT_URL}:\s*["']?)(\S+)""", re.MULTILINE)
+    return line.sub(lambda found: found[1] + hidden_urls.convert(found[2], form), configuration)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NoReturn
 
-from etcd_component.advice import remedy
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
@@ -217,14 +216,6 @@ def objection(change: VersionChange) -> MachineFinding | None:
     target = minors.SUPPORTED.get(desired)
     floor = target.upgrade_floor if target and change.is_upgrade else None
     for member in survey.answering:
-        if not member.is_voter and not change.has_begun:
-            return MachineFinding(
-                Coded("version-change-with-learner", "{name} is a learner", name=member.name),
-                Remedy(
-                    "delete {learner} from its {host}, or delete its {line}, first",
-                    learner=Edit("etcd_learner", remedy.EditKind.DELETE, member.name),
-                ),
-            )
         if floor and is_older(member.version, floor):
             return MachineFinding(
                 Coded(

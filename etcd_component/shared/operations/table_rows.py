@@ -425,8 +425,8 @@ _UNDER_WAY = (
         stages=_HALF_DONE_OR_BEGINNING,
         unless=(Op.RESTORE,),
     ),
-    # A version change waits for a join: a joining member is a learner at first, and the minor
-    # version must not change while the cluster has a learner.
+    # A version change waits for a join: etcd lets a member join only with the minor version that
+    # the others run.
     TableRow(
         "version-during-join",
         (Op.GROW,),

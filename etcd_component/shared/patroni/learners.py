@@ -9,20 +9,13 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Remedy, by_hand
-from etcd_component.advice.text import Text
-from etcd_component.etcd_api import minors
-from etcd_component.etcd_api.versions import minor_of
+from etcd_component.etcd_api import hidden_urls
 
 if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Member
     from etcd_component.shared.observation.member import ObservedMember
 
 CONSEQUENCE = "A Patroni that does so cannot log in, tries no other member, and demotes its primary"
-HIDE_WITH_CLIENT = Text(
-    "declare Patroni in {etcd_clients} with the kind `patroni`, which hides the learner, or promote"
-    " or remove the learner"
-)
-"""The advice for a declared learner in a cluster without a client of the kind `patroni`."""
 
 
 def is_visible_learner(entry: Member) -> bool:
@@ -33,8 +26,7 @@ def is_visible_learner(entry: Member) -> bool:
 def can_be_picked(member: ObservedMember) -> bool:
     """Return whether Patroni can connect to this running learner and then be stuck on it."""
     is_visible = member.listed is not None and is_visible_learner(member.listed)
-    is_trap = minors.record_or_newest(minor_of(member.version)).learner_traps_patroni
-    return is_visible and is_trap and not member.error
+    return is_visible and hidden_urls.must_hide(member.version) and not member.error
 
 
 def advise_on_unmanaged(member: ObservedMember) -> Remedy:

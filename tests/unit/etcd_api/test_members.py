@@ -213,11 +213,12 @@ def test_voters_with_low_numbers_come_first() -> None:
 
 
 @pytest.mark.parametrize("address", ["10.0.0.4:2379", "[fd00::4]:2379", "db.example.com:3379"])
-def test_a_hidden_learner_is_read_with_the_url_at_which_it_serves(address):
-    entry = {"ID": "4", "peerURLs": ["https://p:2380"], "clientURLs": [f"unixs://{address}"]}
+@pytest.mark.parametrize("prefix", ["unixs://", "unixs:///"])
+def test_a_hidden_learner_is_read_with_the_url_at_which_it_serves(prefix, address):
+    entry = {"ID": "4", "peerURLs": ["https://p:2380"], "clientURLs": [prefix + address]}
     (learner,) = parse_members([entry | {"isLearner": True}])
     assert (learner.client_url, learner.is_hidden) == (f"https://{address}", True)
-    assert learner.advertised_urls == (f"unixs://{address}",)
+    assert learner.advertised_urls == (prefix + address,)
 
 
 @pytest.mark.parametrize("urls", [[], ["https://a:2379"], ["unixs://a:2379", "https://a:2379"]])

@@ -72,12 +72,12 @@ def test_an_unsupported_change_of_the_minor_version_is_refused(
     assert [*map(str, refusals)] == ([f"cluster etcd: {reason}"] if reason else [])
 
 
+def test_a_declared_learner_changes_its_version_with_the_voters() -> None:
+    before = state_after(recorded(with_instance(cluster(2), 2, learner=True)))
+    assert refusals_of(before, with_instance(cluster(2, version="3.7.1"), 2, learner=True)) == []
+
+
 def test_an_instance_cannot_join_during_a_change_of_version() -> None:
-    learner = with_instance(cluster(2), 2, learner=True)
-    before = state_after(recorded(learner))
-    (refusals,) = refusals_of(before, with_instance(cluster(2, version="3.7.1"), 2, learner=True))
-    assert refusals == Code("version-change-unsupported", desired="3.7.1")
-    assert refusals == Code("version-change-with-learner")
     (found,) = conflicts.refuse_conflicts(plan_of(after("3.6.14", 1), cluster(2, version="3.7.1")))
     assert found == Code("operation-denied", names="etcd-2", operation=Operation.GROW)
     assert found.text == "etcd-2 cannot join while the same update begins the upgrade"

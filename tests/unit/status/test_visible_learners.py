@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.etcd_api.hidden_urls import UrlForm
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.status.analysis import analyze
@@ -40,7 +41,7 @@ def notes(seen, scopes=(MAIN,), clients=CLIENTS):
     ("is_declared_learner", "clients", "advice"),
     [
         (True, CLIENTS, "which hides it"),
-        (True, {}, "declare Patroni in etcd_clients"),
+        (True, {}, "which hides it"),
         (False, CLIENTS, "which finishes its join"),
     ],
 )
@@ -62,7 +63,7 @@ def test_a_learner_that_was_added_by_hand_is_noted():
 
 def test_a_hidden_stopped_or_older_learner_is_not_noted():
     seen = three(learner=True)
-    assert notes(with_listed_learner(seen, is_hidden=True)) == []
+    assert notes(with_listed_learner(seen, url_form=UrlForm.HIDDEN_AS_HOST)) == []
     assert notes(with_status(with_listed_learner(seen), 2, **DOWN)) == []
     assert notes(with_status(with_listed_learner(seen), 2, version="3.5.35")) == []
 

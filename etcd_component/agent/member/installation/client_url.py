@@ -10,9 +10,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.member.installation import software
 from etcd_component.agent.runtime import markers, node_state
+from etcd_component.etcd_api import hidden_urls
+from etcd_component.etcd_api.hidden_urls import UrlForm
 from etcd_component.shared.io import files
-from etcd_component.shared.members.configuration import hides_client_url, with_client_url
+from etcd_component.shared.members.configuration import hides_client_url, url_form_in, with_url_form
 
 if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
@@ -20,7 +23,7 @@ if TYPE_CHECKING:
 
 def hide(paths: Paths) -> None:
     """Hide the URL at every start until the member is promoted. Raises Refusal."""
-    markers.begin_hiding(paths, awaits_promotion=True)
+    markers.begin_hiding(paths)
     update_configuration(paths)
 
 
@@ -53,5 +56,17 @@ def update_configuration(paths: Paths) -> None:
     """
     state, present = node_state.read(paths), files.read_text(paths.configuration)
     is_hidden = state.hides_client_url or hides_client_url(files.read_text(paths.settings))
-    if (desired := with_client_url(present, hidden=is_hidden)) != present:
+    form = hidden_form(paths) if is_hidden else UrlForm.REAL
+    if (desired := with_url_form(present, form)) != present:
         files.atomic_write(paths.configuration, desired)
+
+
+def hidden_form(paths: Paths) -> UrlForm:
+    """Return the form in which the member hides its URL at its next start.
+
+    The linked version decides, because the settings may be for a later one, with a form that the
+    linked one rejects. Every version accepts `HIDDEN_AS_HOST`, so settings with that form keep it.
+    """
+    if url_form_in(files.read_text(paths.settings)) is UrlForm.HIDDEN_AS_HOST:
+        return UrlForm.HIDDEN_AS_HOST
+    return hidden_urls.hidden_form(software.linked_version(paths))

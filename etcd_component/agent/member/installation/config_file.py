@@ -14,10 +14,11 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.agent.decide.node_state import JOINED
+from etcd_component.agent.member.installation import client_url
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
-from etcd_component.shared.members.configuration import with_client_url
+from etcd_component.shared.members.configuration import with_url_form
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
@@ -37,7 +38,7 @@ def render(paths: Paths, state: NodeState, membership: str = "") -> str:
     if state.accepts_any_peer_name:
         settings = _PEER_NAMES.sub("", settings)
     if state.hides_client_url:
-        settings = with_client_url(settings, hidden=True)
+        settings = with_url_form(settings, client_url.hidden_form(paths))
     membership = membership or state.membership
     if membership:
         return settings + membership

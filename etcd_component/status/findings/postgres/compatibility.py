@@ -75,19 +75,15 @@ def learner_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding
     for row in view.etcd.rows:
         if learners.can_be_picked(row.observed):
             problem = f"Patroni can pick the learner {row.name}. {learners.CONSEQUENCE}"
-            yield StatusFinding(
-                FRAGILE, problem, _advise_on_learner(row, view), scope.name, note=True
-            )
+            yield StatusFinding(FRAGILE, problem, _advise_on_learner(row), scope.name, note=True)
 
 
-def _advise_on_learner(row: Row, view: PostgresView) -> Remedy:
+def _advise_on_learner(row: Row) -> Remedy:
     if row.declared is None:
         return learners.advise_on_unmanaged(row.observed)
     if not row.declared.learner:
         return Remedy("run {up}, which finishes its join", up=UP)
-    if view.etcd.cluster.patroni_clients:
-        return Remedy("run {up}, which hides it", up=UP)
-    return by_hand(Action.DECIDE, learners.HIDE_WITH_CLIENT)
+    return Remedy("run {up}, which hides it", up=UP)
 
 
 def time_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:

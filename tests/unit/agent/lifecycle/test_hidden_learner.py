@@ -3,20 +3,25 @@
 import pytest
 
 from etcd_component.agent.clients import endpoint
-from etcd_component.agent.install import configure
+from etcd_component.agent.decide.snapshot import LeaderSeen
+from etcd_component.agent.etcd import own_address
+from etcd_component.agent.install import binary, configure
 from etcd_component.agent.lifecycle import bootstrap
-from etcd_component.agent.member.installation import client_url, config_file
+from etcd_component.agent.member.installation import client_url, config_file, software
 from etcd_component.agent.member.process import start
 from etcd_component.agent.report import facts
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.frame import Stopped
-from etcd_component.etcd_api.errors import ConnectTimeout
+from etcd_component.etcd_api.errors import ConnectTimeout, EtcdError
+from etcd_component.etcd_api.hidden_urls import UrlForm, hidden_form
 from etcd_component.shared.io.output import Refusal, refuse
-from etcd_component.shared.members.configuration import hides_client_url, with_client_url
+from etcd_component.shared.members.configuration import hides_client_url, url_form_in, with_url_form
 from etcd_component.shared.protocol.facts import Facts
-from tests.unit.agent.fake_cluster import FOUNDERS, PEERS, UNIT, listed
+from tests.unit.agent.fake_cluster import FOUNDERS, PEERS, UNIT, VERSION, listed
 
 REAL, HIDDEN = "https://10.0.0.1:2379", "unixs://10.0.0.1:2379"
+AS_PATH = "unixs:///10.0.0.1:2379"
+V35, V37 = "3.5.35", "3.7.3"
 APPLIED = "etcd_server_proposals_applied_total"
 
 
@@ -34,12 +39,21 @@ def reboot(etcd):
     etcd.systemctl("restart", UNIT)
 
 
-def set_settings(etcd, *, hidden):
+def set_settings(etcd, *, hidden, version=VERSION):
     """Do what the command `config` does with the settings."""
-    desired = with_client_url(etcd.paths.settings.read_text(), hidden=hidden)
-    configure._keep_learner_hidden(etcd.paths, desired)
+    form = hidden_form(version) if hidden else UrlForm.REAL
+    desired = with_url_form(etcd.paths.settings.read_text(), form)
+    configure._keep_learner_hidden(etcd.paths, desired, version)
     etcd.paths.settings.write_text(desired)
-    config_file.compose(etcd.paths)
+    if software.is_linked(etcd.paths, version):
+        config_file.compose(etcd.paths)
+
+
+def set_version(etcd, version):
+    """Let all members have this version."""
+    etcd.install(version)
+    software.link_version(etcd.paths, version)
+    etcd.versions.update(dict.fromkeys((1, 2, 3), version))
 
 
 def stop_the_run():
@@ -65,7 +79,7 @@ def unpromoted(new):
 
 @pytest.fixture
 def declared(new):
-    """A declared learner in a cluster with a client of kind `patroni`."""
+    """A declared learner."""
     set_settings(new, hidden=True)
     new.run("join", peers=PEERS, learner=True)
     assert new.changes == ["add 1", "start"]
@@ -238,11 +252,95 @@ def test_a_declared_learner_stays_hidden_between_its_new_settings_and_its_promot
     assert advertised(declared) == REAL
 
 
-def test_a_rollout_reveals_a_declared_learner_that_no_longer_has_to_hide(declared):
+def test_a_rollout_does_not_reveal_a_learner_that_awaits_its_promotion(declared):
     set_settings(declared, hidden=False)
     declared.run("rollout")
+    assert advertised(declared) == HIDDEN
+
+
+def test_a_join_to_3_5_is_promoted_without_a_restart(new):
+    set_version(new, V35)
+    new.run("join", peers=PEERS, version=V35)
+    assert new.changes == ["add 1", "start", "promote 1"]
+    assert not new.state.is_changing_endpoint
+
+
+def test_a_failed_promotion_on_3_5_hides_nothing(new):
+    set_version(new, V35)
+    new.fail("cluster/member/promote")
+    new.refuses("join", "its promotion failed", ["add 1", "start"], peers=PEERS, version=V35)
+    reboot(new)
+    assert advertised(new) == REAL
+
+
+def test_a_join_to_3_7_hides_its_url_as_a_path(new):
+    set_version(new, V37)
+    new.metrics[1][APPLIED] = 10
+    new.refuses("join", "entries behind", ["add 1", "start"], peers=PEERS, version=V37)
+    assert advertised(new) == AS_PATH
+    assert new.instance.client_url == REAL
+    assert config_file.is_composed(new.paths, new.state)
+
+
+@pytest.mark.parametrize("version", [V35, V37])
+def test_a_join_that_release_0_10_left_hidden_is_finished(unpromoted, version):
+    set_version(unpromoted, version)
+    assert advertised(unpromoted) == HIDDEN
+    unpromoted.run("join", peers=PEERS, version=version)
+    unpromoted.run("rollout", version=version)
+    assert unpromoted.changes == ["restart", "promote 1"]
+    assert advertised(unpromoted) == REAL
+
+
+@pytest.mark.parametrize("has_marker", [False, True])
+def test_a_learner_that_release_0_10_hid_on_3_5_is_revealed(declared, has_marker):
+    set_version(declared, V35)
+    if has_marker:
+        declared.paths.hidden.write_text("")  # That release had begun to reveal it.
+    set_settings(declared, hidden=False, version=V35)
+    declared.run("rollout", version=V35)
     assert advertised(declared) == REAL
     assert start.is_up_to_date(declared.paths, declared.state)
+
+
+def test_a_learner_stays_hidden_until_its_downgrade_to_3_5(declared):
+    declared.install(V35)
+    set_settings(declared, hidden=False, version=V35)
+    declared.down = {2, 3}
+    with pytest.raises(Refusal):
+        declared.run("rollout", version=V35)
+    assert starts_hidden(declared)
+
+    software.link_version(declared.paths, V35)
+    config_file.compose(declared.paths)
+    assert not starts_hidden(declared)
+
+
+def test_a_learner_of_3_6_does_not_get_the_form_of_its_next_version(unpromoted):
+    set_settings(unpromoted, hidden=True, version=V37)
+    reboot(unpromoted)
+    client_url.end_hiding(unpromoted.paths)
+    assert url_form_in(unpromoted.paths.configuration.read_text()) is UrlForm.HIDDEN_AS_HOST
+
+
+def test_a_learner_of_3_7_keeps_the_form_of_its_settings(declared):
+    set_version(declared, V37)
+    client_url.hide(declared.paths)
+    client_url.end_hiding(declared.paths)
+    assert config_file.is_composed(declared.paths, declared.state)
+
+
+def test_a_hidden_learner_behind_nat_is_reached_locally():
+    text = f"advertise-client-urls: {AS_PATH}\nlisten-client-urls: https://0.0.0.0:2379\n"
+    assert own_address.local_substitute(text, "10.0.0.1", 2379) == own_address.LOOPBACK
+
+
+def test_a_learner_notes_the_leader_before_an_upgrade_and_takes_no_snapshot(declared, monkeypatch):
+    monkeypatch.setattr(binary, "_install", lambda *_: None)
+    declared.answer("auth/authenticate", EtcdError("rpc not supported for learner"), at=1)
+    declared.run("binary", version=V37)
+    assert LeaderSeen.parse(declared.state.leader_seen).leader == declared.leader
+    assert not declared.paths.snapshots.exists()
 
 
 def test_a_learner_with_its_real_url_is_promoted_without_a_restart(new):
@@ -319,12 +417,12 @@ def test_a_voter_that_does_not_confirm_its_promotion_yet_is_not_restarted(new, o
     assert advertised(new) == REAL
 
 
-def test_a_promotion_that_was_given_up_does_not_hide_the_learner_for_good(declared):
+def test_a_promotion_that_was_given_up_leaves_no_marker(declared):
     set_settings(declared, hidden=False)
     declared.fail("cluster/member/promote")
     with pytest.raises(Refusal, match="its promotion failed"):
         declared.run("join", peers=PEERS)
-    for hidden, url in ((True, HIDDEN), (False, REAL)):
-        set_settings(declared, hidden=hidden)
-        declared.run("rollout")
-        assert advertised(declared) == url
+    set_settings(declared, hidden=True)
+    declared.run("rollout")
+    assert advertised(declared) == HIDDEN
+    assert not declared.state.has_hiding_marker

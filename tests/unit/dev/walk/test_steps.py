@@ -45,10 +45,6 @@ def test_walks_stay_mostly_at_three_voters_or_more():
 
 def test_every_operation_and_every_refusal_is_drawn() -> None:
     drawn = [(step, plan) for seed in range(150) for _, step, plan in walked(seed, 100)]
-    # Seed 897 ends a learner together with a version change, which is rare. With another minor
-    # version or operation, a later seed does.
-    later = ((step, plan) for seed in range(897, 3000) for _, step, plan in walked(seed, 100))
-    drawn.append(next(each for each in later if each[1].refused == "unpromoted"))
     assert {step.operation for step, _ in drawn} == set(BY_NAME) - {"lose-state", *SPACE}
     assert {plan.refused for _, plan in drawn if plan.refused} == set(REASONS)
 

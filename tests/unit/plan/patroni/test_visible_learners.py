@@ -1,9 +1,11 @@
 """An update warns if it stops a voter while Patroni can pick a learner."""
 
+import functools
 from dataclasses import replace
 
 import pytest
 
+from etcd_component.etcd_api.hidden_urls import UrlForm
 from etcd_component.etcd_api.members import Member
 from etcd_component.observe.clients import patroni, scopes, stored_logins
 from etcd_component.plan.checks import CheckStage, run_stages
@@ -21,8 +23,10 @@ from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
-from tests.unit.helpers.program.recording import cluster
+from tests.unit.helpers.program.recording import cluster, record
 from tests.unit.helpers.state.half_done import exported
+from tests.unit.helpers.state.learners import learners_advertising
+from tests.unit.helpers.state.states import state
 
 KEYS = ScopesReading((Scope("/pg/main/", name="main"),))
 RESTART, PATRONI = {"election_timeout": 2000}, {"clients": (MAIN,)}
@@ -42,8 +46,16 @@ DECLARED = running(Member(4, "etcd-4", (FOURTH.peer_url,), (FOURTH.client_url,),
 BY_HAND = running(Member(255, "by-hand", ("https://a:2380",), ("https://a:2379",), is_learner=True))
 
 
+@functools.cache
+def visible():
+    """The state of an earlier release, which left the declared learner visible."""
+    with learners_advertising(UrlForm.REAL):
+        return state(record(with_learner()))
+
+
 def update(before, after):
-    return stack_plan_of(parse(exported(before)), after)
+    """Plan an update from a model, or from the state that a function returns."""
+    return stack_plan_of(before() if callable(before) else parse(exported(before)), after)
 
 
 def with_plan(stack, **fields):
@@ -81,7 +93,7 @@ def test_a_restart_or_removal_beside_an_unmanaged_learner_gets_a_warning(after, 
     [
         replace(BY_HAND, version="3.5.35"),
         replace(BY_HAND, error="no answer"),
-        running(replace(BY_HAND.listed, is_hidden=True)),
+        running(replace(BY_HAND.listed, url_form=UrlForm.HIDDEN_AS_HOST)),
     ],
     ids=["3.5", "stopped", "hidden"],
 )
@@ -101,22 +113,27 @@ def test_without_keys_only_a_declared_patroni_gets_it(clients, count):
     assert len(warnings(stack, BY_HAND, keys=ScopesReading())) == count
 
 
-def test_a_declared_learner_without_a_client_of_patroni_gets_the_advice_to_declare_one():
-    found = warnings(update(with_learner(), with_learner(**RESTART)), DECLARED)
+@pytest.mark.parametrize("version", ["3.5.33", "3.6.14"])
+def test_a_learner_that_joins_gets_none(version):
+    stack = update(cluster(3, version=version), with_learner(version=version, **RESTART))
+    assert warnings(stack) == []
+
+
+def test_an_upgrade_beside_a_visible_learner_of_3_5_gets_none():
+    stack = update(with_learner(version="3.5.33"), with_learner(version="3.6.14"))
+    assert warnings(stack, replace(DECLARED, version="3.5.33")) == []
+
+
+def test_a_visible_learner_must_be_hidden_before_a_downgrade():
+    found = warnings(update(visible, with_learner(version="3.5.33")), DECLARED)
     assert found == warning_of(ALL_VOTERS)
-    assert "declare Patroni in etcd_clients" in str(*found)
-
-
-@pytest.mark.parametrize("before", [cluster(3), with_learner(**PATRONI)], ids=["new", "revealed"])
-def test_a_learner_that_the_update_makes_visible_counts_too(before):
-    assert warnings(update(before, with_learner(**RESTART))) == warning_of(ALL_VOTERS)
-    assert warnings(update(before, with_learner(**RESTART, **PATRONI))) == []
+    assert "without the edit that stops a voter" in str(*found)
 
 
 ENDING_THE_DANGER = {
-    "hidden": (with_learner(), with_learner(**PATRONI, **RESTART)),
-    "promoted": (with_learner(), cluster(4, **RESTART)),
-    "lost": (with_learner(), with_learner({"lost": True}, **RESTART)),
+    "hidden": (visible, with_learner(**RESTART)),
+    "promoted": (visible, cluster(4, **RESTART)),
+    "lost": (visible, with_learner({"lost": True}, **RESTART)),
     "resumed-join": (cluster(3), cluster(4, **RESTART)),
 }
 
@@ -151,7 +168,7 @@ def test_an_update_that_leaves_the_learner_out_does_not_deal_with_it(ending):
 
 
 def test_a_recovery_hides_the_learner_only_after_the_restarts():
-    stack = update(with_learner(), with_learner(**PATRONI, quota_bytes=2**34))
+    stack = update(visible, with_learner(**PATRONI, quota_bytes=2**34))
     found = warnings(stack, DECLARED)
     assert found == warning_of(ALL_VOTERS)
     assert "pause Patroni" in str(*found)
@@ -159,10 +176,10 @@ def test_a_recovery_hides_the_learner_only_after_the_restarts():
 
 def test_a_voter_leaves_after_the_hiding_unless_a_recovery_postpones_that():
     after = replace(with_learner(**PATRONI), instances=with_learner().instances[1:])
-    stack = update(with_learner(), after)
+    stack = update(visible, after)
     assert warnings(stack, DECLARED) == []
     assert warnings(with_plan(stack, hides_learners_first=False), DECLARED) == []
-    repairing = update(with_learner(), with_instance(after, 2, repair=1))
+    repairing = update(visible, with_instance(after, 2, repair=1))
     assert warnings(repairing, DECLARED) == warning_of("etcd-1")
 
 
@@ -211,25 +228,16 @@ def test_an_update_without_a_change_asks_only_if_a_node_shows_a_restart(monkeypa
     assert warnings(observation.try_patroni_logins(stack)) == warning_of("etcd-1", "by-hand")
 
 
-@pytest.mark.parametrize(
-    ("version", "clients", "count"), [("3.6.16", {}, 1), ("3.5.35", {}, 0), ("3.6.16", PATRONI, 0)]
-)
-def test_an_adoption_finds_the_learner_on_its_node(monkeypatch, version, clients, count):
+@pytest.mark.parametrize(("is_declared", "count"), [(False, 1), (True, 0)])
+def test_an_adoption_finds_the_learner_on_its_node(monkeypatch, is_declared, count):
+    version, listed = "3.6.16", DECLARED.listed if is_declared else BY_HAND.listed
     found = Found(
-        700, version=version, member_id=4, members=(DECLARED.listed,), access=Access(is_listed=True)
+        700, version=version, member_id=listed.id, members=(listed,), access=Access(is_listed=True)
     )
     answer = machine(replace(store({}), scopes=KEYS.scopes))
     monkeypatch.setattr(patroni.patroni_scopes, "read", lambda *_: [answer])
-    stack = update(with_learner(), with_learner(**clients))
+    stack = update(visible, with_learner())
     for name in stack.clusters[0].members:
         stack = with_member(stack, name, action=MemberAction.ADOPT)
     seen = patroni.read_before_adoption(with_learner(), {"etcd-4": found})
-    assert warnings(having_seen(stack, patroni={"etcd": seen})) == warning_of(ALL_VOTERS) * count
-
-
-@pytest.mark.parametrize(("clients", "count"), [({}, 1), (PATRONI, 0)])
-def test_a_takeover_warns_if_it_reveals_a_hidden_learner(clients, count):
-    stack = update(with_learner(**clients), with_learner(**clients))
-    for name in stack.clusters[0].members:
-        stack = with_member(stack, name, action=MemberAction.ADOPT)
-    assert warnings(stack) == warning_of(ALL_VOTERS) * count
+    assert len(warnings(having_seen(stack, patroni={"etcd": seen}))) == count

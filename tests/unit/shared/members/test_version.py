@@ -263,11 +263,9 @@ def test_upgrade_requires_a_minimum_patch_release(desired: str, floor: str) -> N
     )
 
 
-def test_learners_block_a_version_change_until_it_has_started() -> None:
+def test_only_a_broken_learner_blocks_a_version_change_until_it_has_started() -> None:
     learner, broken = surveyed(2, voter=False), surveyed(2, "", voter=False)
-    assert format_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), learner))) == Code(
-        "version-change-with-learner"
-    ).worded("etcd-2 is a learner. Delete etcd_learner from its host, or delete its line, first")
+    assert objection(change("3.6.16", "3.7.3", surveyed(1), learner)) is None
     assert format_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), broken))) == Code(
         "version-change-learner-unreachable"
     ).worded(

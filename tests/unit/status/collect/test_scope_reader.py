@@ -62,7 +62,8 @@ def test_only_a_declared_kubernetes_without_patroni_is_skipped_in_silence():
 
 def test_only_the_learners_that_are_not_hidden_are_queried(servers):
     voter, learner = servers
-    urls = {"voter": voter.url, "visible": learner.url, "hidden": hidden_urls.hide(learner.url)}
+    hidden = hidden_urls.convert(learner.url, hidden_urls.UrlForm.HIDDEN_AS_PATH)
+    urls = {"voter": voter.url, "visible": learner.url, "hidden": hidden}
     listed = [
         {
             "ID": 1,
