@@ -21,7 +21,7 @@ from pathlib import Path
 from dev.clients.patroni_layouts import DIRECTORY, LAYOUTS, Layout
 from dev.lab import Lab
 from dev.lab.errors import LabError
-from dev.lab.postgres import older_patroni
+from dev.lab.postgres import older_patroni, older_urllib3
 from dev.nodes.inspection import shell
 from dev.waiting import eventually
 from etcd_component.advice.database_servers import FIND_CONFIGURATION
@@ -180,6 +180,12 @@ class Pair:
         self.run_on_both("mv /opt/patroni/patroni /opt/patroni/newest")
         for number in self.numbers:
             self._copy(older_patroni() / "patroni", number, "/opt/patroni/patroni")
+
+    def install_older_urllib3(self) -> None:
+        """Replace the urllib3 of Patroni, which loads it at its next start."""
+        self.run_on_both("rm -r /opt/patroni/urllib3")
+        for number in self.numbers:
+            self._copy(older_urllib3() / "urllib3", number, "/opt/patroni/urllib3")
 
     def install_newest_patroni(self) -> None:
         """Bring the lab's Patroni back. The older one runs until it is restarted."""

@@ -27,6 +27,12 @@ _OLDER_PATRONI = (
 )
 """The last release that lists members and renews leases without a login."""
 
+_OLDER_URLLIB3 = (
+    "urllib3==1.25.11"
+    " --hash=sha256:f5321fbe4bf3fefa0efd0bfe7fb14e90909eb62a48ccda331726b4319897dd5e"
+)
+"""The last release that raises KeyError for a URL with an unknown scheme."""
+
 # Patroni makes its own database clusters. Only vip-manager is of the next Debian: the package of
 # bookworm speaks API v2, which etcd has no more.
 _CUSTOMIZE = """set -eu
@@ -93,6 +99,11 @@ def older_patroni() -> Path:
     Raises LabError when it cannot be fetched.
     """
     return _cached_patroni(_OLDER_PATRONI)
+
+
+def older_urllib3() -> Path:
+    """Return a directory with the package of an older urllib3. Raises LabError."""
+    return _cached_patroni(_OLDER_URLLIB3)
 
 
 def locked_patroni() -> Path:

@@ -13,7 +13,6 @@ import yaml
 
 from etcd_component import model
 from etcd_component.debug_log.errors import expecting
-from etcd_component.etcd_api import hidden_urls
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.etcd_keys import key_of
@@ -89,13 +88,15 @@ def _instance(record: ClusterRecord, name: str, config: Mapping[str, Any]) -> mo
     recorded = record.instance(name)
     assert recorded.login, "the state was exported with its secrets"
     units = "".join(recorded.exporter_units)
+    client_port = urlsplit(recorded.client_url).port
+    assert client_port, "the configuration names its client port"
     return model.Instance(
         recorded.cluster,
         recorded.seq,
         model.Node(recorded.address, recorded.login),
         learner=recorded.is_learner,
         data_dir=recorded.data_dir,
-        client_port=urlsplit(hidden_urls.reveal(config["advertise-client-urls"])).port,
+        client_port=client_port,
         peer_port=urlsplit(config["initial-advertise-peer-urls"]).port,
         exporter_port=as_number(first_group(r"^ListenStream=.*:(\d+)$", units)),
         zone=record.zones.by_instance.get(name),

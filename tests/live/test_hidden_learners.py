@@ -1,15 +1,19 @@
 """Patroni never meets a learner: not a declared one, and none of a restore or an adoption."""
 
+import itertools
 import subprocess
 
 import pytest
 
 from dev.clients.etcdctl import unpack_etcdctl
-from dev.clients.patroni import NUMBERS
-from dev.lab.releases import RECOMMENDED, VERSIONS
+from dev.clients.patroni import NUMBERS, SHORT_TIMES
+from dev.clients.patroni_layouts import DIRECTORY
+from dev.driver.release import with_release
+from dev.lab.releases import ASCENDING, LEARNER_PREFIXES, RECOMMENDED, VERSIONS
 from dev.nodes import foreign
 from dev.nodes.inspection import FIRST, journal, process, processes, shell
 from dev.waiting import eventually
+from etcd_component.advice.database_servers import FIND_CONFIGURATION
 from tests.live.adoptions import described, inspected
 from tests.live.data import keys
 from tests.live.hosts import write_hosts
@@ -32,13 +36,17 @@ pytestmark = [pytest.mark.feature("members", "patroni"), pytest.mark.slow]
 PATRONI = {"pg-main": CLIENTS["pg-main"]}
 LEARNER = {"etcd_learner": True}
 WITH_LEARNER = {1: {}, 2: {}, 3: {}, 4: LEARNER}
-VOTER, HIDDEN = (False, "https"), (True, "unixs")
+VOTER, HIDDEN = (False, "https://"), (True, "unixs://")
+
+
+def learner_of(version):
+    return True, LEARNER_PREFIXES[version]
 
 
 def roles(client):
-    """For each member in the order of the names: whether it is a learner, and its scheme."""
+    """For each member by name: whether it is a learner, and what precedes its client address."""
     return [
-        (each.get("isLearner", False), each["clientURLs"][0].partition(":")[0])
+        (each.get("isLearner", False), each["clientURLs"][0].rpartition("/")[0] + "/")
         for _, each in sorted(client.members().items())
     ]
 
@@ -105,13 +113,86 @@ def test_patroni_keeps_its_primary_beside_a_declared_learner(project, pair, conn
     assert stack.preview().changed == {}
 
 
+def start_beside_a_learner(project, pair, version):
+    """Start etcd with a declared learner, and Patroni; return the stack."""
+    stack = project.stack({"inventory": {}})
+    pair.configure((DIRECTORY, DIRECTORY), **SHORT_TIMES)
+    clients = {"pg-main": client_with_hosts(pair)}
+    write_hosts(stack, pair.lab, WITH_LEARNER, etcd_version=version, etcd_clients=clients)
+    stack.up()
+    pair.start_patroni()
+    return stack
+
+
+@pytest.mark.feature("versions", "patroni")
+@pytest.mark.parametrize(("older", "newer"), [*itertools.pairwise(ASCENDING)])
+def test_a_declared_learner_is_upgraded_and_downgraded(project, pair, connect, older, newer):
+    stack = start_beside_a_learner(project, pair, older)
+    client = connect(stack)
+    assert roles(client) == [VOTER, VOTER, VOTER, learner_of(older)]
+    with same_primary(pair):
+        for version in (newer, older):
+            stack.edit(etcd_version=version)
+            update = words(stack.up())
+            assert f"all members run {version}" in update
+            assert "can pick" not in update
+            assert roles(client) == [VOTER, VOTER, VOTER, learner_of(version)]
+            # Patroni may still try the real URL of a learner that has just been hidden.
+            is_last = "3.5.35" in (older, newer)
+            assert restart_order(pair.lab, 4) == ([1, 2, 3, 4] if is_last else [4, 1, 2, 3])
+            assert_status_is_healthy(stack)
+    assert stack.preview().changed == {}
+
+
+def test_patroni_with_an_old_urllib3_tries_the_url_of_3_7_and_goes_on(project, pair):
+    pair.install_older_urllib3()
+    stack = start_beside_a_learner(project, pair, RECOMMENDED)
+    leader, _ = leader_and_replica(pair)
+
+    def picks_the_learner():
+        listed = shell(pair.lab, NUMBERS[0], f"{FIND_CONFIGURATION}; patronictl list 2>&1")
+        assert leader in listed
+        return f"unixs:///{pair.lab.address(3)}:2379" in listed and "No host specified" in listed
+
+    with same_primary(pair):
+        eventually("patronictl picks the learner at random", picks_the_learner)
+        stack.edit(etcd_snapshot_count=20000)
+        stack.up()
+    for number in NUMBERS:
+        assert "KeyError" not in journal(pair.lab, number, "patroni")
+
+
+@pytest.mark.feature("release-0.10")
+@pytest.mark.parametrize(
+    ("version", "clients", "before"),
+    [("3.5.35", PATRONI, HIDDEN), ("3.6.16", {}, (True, "https://")), ("3.7.3", PATRONI, HIDDEN)],
+    ids=["hidden on 3.5", "visible on 3.6", "former URL on 3.7"],
+)
+def test_the_first_update_restarts_only_the_learner(
+    nodes, project, connect, version, clients, before
+):
+    stack = project.stack({"inventory": {}})
+    write_hosts(stack, nodes, {1: {}, 2: LEARNER}, etcd_version=version, etcd_clients=clients)
+    with_release(stack, "0.10").up()
+    assert roles(connect(stack)) == [VOTER, before]
+    voter, learner = processes(nodes, 2)
+    assert_status_is_healthy(stack)
+
+    assert "etcd-2: restarted" in words(stack.up())
+    assert roles(connect(stack)) == [VOTER, learner_of(version)]
+    assert process(nodes, FIRST) == voter
+    assert process(nodes, FIRST + 1) != learner
+    assert_status_is_healthy(stack)
+    assert stack.preview().changed == {}
+
+
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_restore_and_a_lost_state_keep_only_the_learner_hidden(
     nodes, project, connect, tmp_path, version
 ):
     hosts, variables = {1: {}, 2: {}, 3: LEARNER}, {"etcd_version": version}
     stack = project.stack({"inventory": {}})
-    write_hosts(stack, nodes, hosts, etcd_clients=PATRONI, **variables)
+    write_hosts(stack, nodes, hosts, **variables)
     stack.up()
     connect(stack)("put", "/kept", "1")
     snapshot = tmp_path / "saved.db"
@@ -124,8 +205,9 @@ def test_a_restore_and_a_lost_state_keep_only_the_learner_hidden(
     stack.edit(etcd_restore={"from": str(snapshot), "number": 1})
     stack.up()
     assert keys(connect(stack)) == ["/kept"]
-    assert roles(connect(stack)) == [VOTER, VOTER, HIDDEN]
-    assert '"advertise-client-urls":["unixs://' in journal(nodes, FIRST + 1)
+    assert roles(connect(stack)) == [VOTER, VOTER, learner_of(version)]
+    joined_as = f'"advertise-client-urls":["{LEARNER_PREFIXES[version]}{nodes.address(1)}'
+    assert joined_as in journal(nodes, FIRST + 1)
     assert stack.preview().changed == {}
 
     if version == RECOMMENDED:
@@ -156,7 +238,8 @@ def test_an_adoption_hides_the_learner_before_it_stops_a_voter(nodes, project, c
     stack.set_secret("etcd_root_password", foreign.PASSWORD)
     stack.set_secret("etcd_ca_key", former.ca_key)
     update = words(stack.up())
-    assert update.index("etcd-4: adopted") < update.index("etcd-1: adopted")
+    is_first = update.index("etcd-4: adopted") < update.index("etcd-1: adopted")
+    assert is_first == (version != "3.5.35")
     assert "Patroni can pick" not in update
-    assert roles(connect(stack)) == [VOTER, VOTER, VOTER, HIDDEN]
+    assert roles(connect(stack)) == [VOTER, VOTER, VOTER, learner_of(version)]
     assert stack.preview().changed == {}

@@ -7,7 +7,6 @@ import pytest
 from dev.clients.scopes import live_scopes
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
-from tests.live.hosts import write_hosts
 from tests.live.runs import words
 from tests.live.status import read_status
 
@@ -71,22 +70,3 @@ def test_a_learner_that_was_added_by_hand_is_reported_until_it_is_removed(nodes,
         client(*command.split())
         assert notes(stack) == []
         assert CAN_PICK not in words(stack.patient.preview())
-
-
-def test_a_declared_learner_is_reported_until_patroni_is_declared(nodes, project, connect):
-    stack = project.running(inventory(nodes, 3))
-    hosts = {1: {}, 2: {}, 3: {}, 4: {"etcd_learner": True}}
-    with live_scopes(connect(stack).access(), 1):
-        write_hosts(stack, nodes, hosts)
-        assert CAN_PICK not in words(stack.up())
-        (note,) = notes(stack)
-        print(note)
-        assert "declare Patroni in etcd_clients" in note
-
-        stack.edit(etcd_snapshot_count=20000)
-        assert f"while {CAN_PICK} etcd-4" in words(stack.patient.preview())
-
-        stack.edit(etcd_clients=PATRONI)
-        assert CAN_PICK not in words(stack.up())
-        assert connect(stack).members()["etcd-4"]["clientURLs"][0].startswith("unixs://")
-        assert notes(stack) == []

@@ -133,7 +133,7 @@ def test_version_changes_that_etcd_does_not_support_are_refused(cluster: Cluster
 
 
 @pytest.mark.slow
-def test_version_change_is_refused_while_the_cluster_has_a_learner(cluster: Cluster) -> None:
+def test_a_learner_joins_only_with_the_minor_version_of_the_voters(cluster: Cluster) -> None:
     two = cluster(2, learners=frozenset({2}), waits=SHORT_WAITS_AND_SURVEY).bootstrap(
         [1], access=True
     )
@@ -145,12 +145,7 @@ def test_version_change_is_refused_while_the_cluster_has_a_learner(cluster: Clus
 
     two.version = "3.6.16"
     two.join(2, founders=[1])
-    two.version = "3.7.3"
-    refused = two.put_binary(1, check=False)
-    assert (
-        "etcd-2 is a learner. Delete etcd_learner from its host, or delete its line, first"
-        in refused.stderr
-    )
+    assert two.roles() == {"etcd-1": "voter", "etcd-2": "learner"}
 
 
 # ---- snapshots, failed upgrades and reverted changes

@@ -1,7 +1,6 @@
 """The state and the node files of each release from 0.3 on, as tests/live/release.py recorded."""
 
 import json
-from dataclasses import replace
 from datetime import datetime, timedelta
 from pathlib import Path
 
@@ -87,12 +86,11 @@ def test_configuration_and_unit_are_the_same_so_that_no_voter_restarts(model, pr
     assert {*reconfigured_members(model, previous)}.isdisjoint(names_of(model.voters))
 
 
-@pytest.mark.parametrize("stored", ["0.9"], indirect=True)
-def test_a_learner_restarts_only_beside_a_client_of_patroni(model, previous):
-    assert reconfigured_members(model, previous) == ["etcd-4"]
-    clients = tuple(replace(each, kind="generic") for each in model.settings.clients)
-    model = replace(model, settings=replace(model.settings, clients=clients))
-    assert reconfigured_members(model, previous) == []
+@pytest.mark.parametrize(
+    ("stored", "expected"), [("0.9", ["etcd-4"]), ("0.10", [])], indirect=["stored"]
+)
+def test_a_learner_of_3_6_restarts_only_if_it_was_visible(model, previous, expected):
+    assert reconfigured_members(model, previous) == expected
 
 
 def test_preview_refuses_nothing_and_announces_a_new_agent(model, monkeypatch, previous):
