@@ -96,7 +96,10 @@ def test_joins_of_new_instances_are_reported() -> None:
 
 def test_the_promotion_of_a_learner_is_reported() -> None:
     before = state_after(recorded(with_instance(cluster(2), 2, learner=True)))
-    assert summary(before, cluster(2)) == "Cluster etcd: etcd-2 is promoted from learner to voter."
+    assert summary(before, cluster(2)) == (
+        "Cluster etcd: etcd-2 restarts with its real client URL and is promoted from learner to"
+        " voter."
+    )
 
 
 def test_a_removal_is_reported_after_the_join() -> None:
