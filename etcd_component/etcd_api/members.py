@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_component.etcd_api import hidden_urls
 from etcd_component.etcd_api.errors import UnexpectedAnswer
-from etcd_component.etcd_api.hidden_urls import UrlForm
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -34,8 +33,8 @@ class Member:
     the real `https` URLs in that case too.
     """
     is_learner: bool = False
-    url_form: UrlForm = UrlForm.REAL
-    """The form in which the member list shows its client URLs; `REAL` unless all are hidden."""
+    is_hidden: bool = False
+    """Whether the member list shows its client URLs with a scheme that Patroni cannot use."""
 
     @classmethod
     def from_json(cls, member_id: int, record: Mapping[str, Any]) -> Member:
@@ -44,25 +43,22 @@ class Member:
         etcd's APIs write the ID in different ways, so the caller parses it and passes `member_id`.
         """
         advertised = [str(url) for url in record.get("clientURLs") or ()]
-        is_hidden = bool(advertised) and all(map(hidden_urls.is_hidden, advertised))
         return cls(
             member_id,
             str(record.get("name") or ""),
             tuple(str(url) for url in record.get("peerURLs") or ()),
             tuple(map(hidden_urls.reveal, advertised)),
             is_learner=bool(record.get("isLearner")),
-            url_form=hidden_urls.form_of(advertised[0]) if is_hidden else UrlForm.REAL,
+            is_hidden=bool(advertised) and all(map(hidden_urls.is_hidden, advertised)),
         )
 
     @property
     def advertised_urls(self) -> tuple[str, ...]:
-        """The client URLs as the member list shows them."""
-        return tuple(hidden_urls.convert(url, self.url_form) for url in self.client_urls)
-
-    @property
-    def is_hidden(self) -> bool:
-        """Whether the member list shows only client URLs to which Patroni cannot connect."""
-        return self.url_form is not UrlForm.REAL
+        """The client URLs for a member list. Hidden ones get the form that every version has."""
+        if self.is_hidden:
+            form = hidden_urls.UrlForm.HIDDEN_AS_HOST
+            return tuple(hidden_urls.convert(url, form) for url in self.client_urls)
+        return self.client_urls
 
     @property
     def is_voter(self) -> bool:

@@ -218,7 +218,7 @@ def test_a_hidden_learner_is_read_with_the_url_at_which_it_serves(prefix, addres
     entry = {"ID": "4", "peerURLs": ["https://p:2380"], "clientURLs": [prefix + address]}
     (learner,) = parse_members([entry | {"isLearner": True}])
     assert (learner.client_url, learner.is_hidden) == (f"https://{address}", True)
-    assert learner.advertised_urls == (prefix + address,)
+    assert learner.advertised_urls == (f"unixs://{address}",)
 
 
 @pytest.mark.parametrize("urls", [[], ["https://a:2379"], ["unixs://a:2379", "https://a:2379"]])

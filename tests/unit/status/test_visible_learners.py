@@ -4,7 +4,6 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.etcd_api.hidden_urls import UrlForm
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.status.analysis import analyze
@@ -63,7 +62,7 @@ def test_a_learner_that_was_added_by_hand_is_noted():
 
 def test_a_hidden_stopped_or_older_learner_is_not_noted():
     seen = three(learner=True)
-    assert notes(with_listed_learner(seen, url_form=UrlForm.HIDDEN_AS_HOST)) == []
+    assert notes(with_listed_learner(seen, is_hidden=True)) == []
     assert notes(with_status(with_listed_learner(seen), 2, **DOWN)) == []
     assert notes(with_status(with_listed_learner(seen), 2, version="3.5.35")) == []
 

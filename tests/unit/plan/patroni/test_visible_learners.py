@@ -93,7 +93,7 @@ def test_a_restart_or_removal_beside_an_unmanaged_learner_gets_a_warning(after, 
     [
         replace(BY_HAND, version="3.5.35"),
         replace(BY_HAND, error="no answer"),
-        running(replace(BY_HAND.listed, url_form=UrlForm.HIDDEN_AS_HOST)),
+        running(replace(BY_HAND.listed, is_hidden=True)),
     ],
     ids=["3.5", "stopped", "hidden"],
 )
