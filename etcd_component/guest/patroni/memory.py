@@ -15,7 +15,7 @@ import subprocess
 import time
 from collections.abc import Iterable, Iterator
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from etcd_component.guest.files import file_set, safe_files
 from etcd_component.guest.programs import configuration
@@ -35,6 +35,12 @@ class Loaded(NamedTuple):
 
     paths: TlsPaths
     """The paths of the TLS files that the process was started with; empty if unknown."""
+    proxies: tuple[str, ...] | None
+    """The URLs to which `use_proxies` has bound the process since its start.
+
+    None without that setting, and empty if the URLs are unknown. A reload changes only the user and
+    the password (`reload_config` in `patroni/dcs/etcd.py`).
+    """
     has_login: bool = False
     """Whether the process has loaded the login that its files contain now."""
     reload_is_due: bool = False
@@ -42,15 +48,35 @@ class Loaded(NamedTuple):
 
 def recall(found: ProgramConfiguration, process: Process) -> Loaded:
     """Return what a process has loaded."""
-    note = json_object(files.read_text(_note_path(process)))
+    note = _read_note(process)
     paths = TlsPaths(*note.get("paths", found.access.paths))
+    proxies = _recall_proxies(found, process, note)
     if is_unchanged(found.installation.config, process):
-        return Loaded(paths, has_login=True)
+        return Loaded(paths, proxies, has_login=True)
     if not note and paths.cert and _birth_time(Path(paths.cert).parent) > process.started:
         # The certificate's directory is newer than the process, so the paths were edited after its
         # start. Treat the loaded paths as unknown.
         paths = TlsPaths()
-    return Loaded(paths, reload_is_due=bool(note.get("due")))
+    return Loaded(paths, proxies, reload_is_due=bool(note.get("due")))
+
+
+def _recall_proxies(
+    found: ProgramConfiguration, process: Process, note: dict[str, Any]
+) -> tuple[str, ...] | None:
+    if "proxies" in note:  # Missing in the notes of release 0.10 and earlier.
+        return None if note["proxies"] is None else tuple(note["proxies"])
+    if not found.uses_proxies:
+        return None
+    return found.access.urls if _precedes_start(found.installation.config, process) else ()
+
+
+def _precedes_start(config: Path | None, process: Process) -> bool:
+    """Return whether the configuration files were last changed before the process started."""
+    try:
+        times = [*_file_times(configuration.files_of(config)), *_lookup_times(config)]
+    except OSError:
+        return False
+    return max(times, default=0) < process.started
 
 
 def is_unchanged(config: Path | None, process: Process) -> bool:
@@ -59,13 +85,12 @@ def is_unchanged(config: Path | None, process: Process) -> bool:
     The files' change times are compared with those in the process's note, or with the process's
     start time if it has no note.
     """
-    note = json_object(files.read_text(_note_path(process)))
+    if not (note := _read_note(process)):
+        return _precedes_start(config, process)
     try:
         times, lookup = _file_times(configuration.files_of(config)), _lookup_times(config)
     except OSError:
         return False
-    if not note:
-        return max([*times, *lookup], default=0) < process.started
     if note.get("loaded") != times:
         return False
     if "lookup" not in note:  # Written by release 0.8 or earlier.
@@ -76,12 +101,12 @@ def is_unchanged(config: Path | None, process: Process) -> bool:
 def note_start(found: ProgramConfiguration) -> None:
     """Record what a newly started Patroni has loaded, before a playbook rewrites its files."""
     process = found.installation.process
-    if not (found.is_patroni and process) or _note_path(process).exists():
+    if not (found.is_patroni and process) or "proxies" in _read_note(process):
         return
     with contextlib.suppress(OSError, Refusal), locked():
         times, loaded = change_times(found), recall(found, process)
-        if loaded.has_login:
-            remember(found, loaded.paths, times, due=False)
+        if loaded.has_login or loaded.proxies is not None:
+            remember(found, loaded, times if loaded.has_login else None, due=loaded.reload_is_due)
 
 
 @contextlib.contextmanager
@@ -102,7 +127,7 @@ def keeping_proofs(programs: Iterable[ProgramConfiguration]) -> Iterator[None]:
         now = configuration.read(before.installation)
         is_same = (now.access.login, now.older_login) == (before.access.login, before.older_login)
         if loaded.has_login and is_same:
-            remember(now, loaded.paths, change_times(now), due=False)
+            remember(now, loaded, change_times(now), due=False)
 
 
 def _birth_time(path: Path) -> int:
@@ -113,16 +138,18 @@ def _birth_time(path: Path) -> int:
 
 
 def remember(
-    found: ProgramConfiguration, paths: TlsPaths, loaded: list[float] | None, *, due: bool
+    found: ProgramConfiguration, loaded: Loaded, times: list[float] | None, *, due: bool
 ) -> None:
     """Write the note for a Patroni process.
 
-    `paths` are the TLS paths that it has loaded. `loaded` holds the `change_times` of its files
-    when it had their login, or None if that is unknown. `due` says whether it needs a reload.
+    `loaded` has the TLS paths and the proxies that it was started with. `times` holds the
+    `change_times` of its files when it had their login, or None if that is unknown. `due` says
+    whether it needs a reload.
     """
     process, lookup = found.installation.process, sorted(_lookup_times(found.installation.config))
     assert process
-    text = json.dumps({"paths": paths, "loaded": loaded, "lookup": lookup, "due": due})
+    start = {"paths": loaded.paths, "proxies": loaded.proxies}
+    text = json.dumps({**start, "loaded": times, "lookup": lookup, "due": due})
     safe_files.replace(_note_path(process), safe_files.File(text, os.getuid(), os.getgid()))
 
 
@@ -171,6 +198,10 @@ def _lookup_times(config: Path | None) -> set[float]:
             times.add(path.parent.stat().st_ctime)
         pending -= seen
     return times
+
+
+def _read_note(process: Process) -> dict[str, Any]:
+    return json_object(files.read_text(_note_path(process)))
 
 
 def _note_path(process: Process) -> Path:

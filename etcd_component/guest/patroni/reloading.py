@@ -53,7 +53,7 @@ except Exception:
 def reload(found: ProgramConfiguration, process: Process) -> None:
     """Reload Patroni, wait for the reload to finish, and record it. Raises Refusal, OSError."""
     title = found.installation.title
-    times, paths = memory.change_times(found), memory.recall(found, process).paths
+    times, loaded = memory.change_times(found), memory.recall(found, process)
     if obstacle := _find_obstacle(found, process):
         raise Refusal(f"{title} was not reloaded, because {obstacle}")
     log = found.directory("log", "dir") / "patroni.log"
@@ -71,7 +71,7 @@ def reload(found: ProgramConfiguration, process: Process) -> None:
         raise Refusal(
             f"{title} has not finished its reload, so it may keep its former login. {fix}"
         )
-    memory.remember(found, paths, times, due=False)
+    memory.remember(found, loaded, times, due=False)
 
 
 def _find_obstacle(found: ProgramConfiguration, process: Process) -> str:

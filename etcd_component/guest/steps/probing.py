@@ -32,12 +32,13 @@ def probe(request: DeliveryRequest, survey: ProgramSurvey, place: Placement) -> 
     try_once = functools.cache(_try_endpoints)
 
     def probe_program(found: ProgramConfiguration) -> Probe:
-        uses_proxies = found.is_patroni and found.uses_proxies
-        access = ConnectionSettings(found.access.urls if uses_proxies else voters, _paths(found))
+        proxies = _proxies(found)
+        urls = voters if proxies is None else proxies or found.access.urls
         return replace(
-            try_once(found.installation.account, access),
+            try_once(found.installation.account, ConnectionSettings(urls, _paths(found))),
             member=f"{found.keys}members/{found.name}" if found.is_patroni else "",
-            uses_proxies=uses_proxies,
+            uses_proxies=proxies is not None,
+            is_assumed=proxies == (),
         )
 
     # Include the programs that use this cluster although an update leaves their files alone,
@@ -46,6 +47,22 @@ def probe(request: DeliveryRequest, survey: ProgramSurvey, place: Placement) -> 
     if programs := [*survey.ours, *left_alone]:
         return tuple(map(probe_program, programs))
     return (try_once(place.owner, ConnectionSettings(voters, place.paths)),)
+
+
+def _proxies(found: ProgramConfiguration) -> tuple[str, ...] | None:
+    """Return the only URLs that a Patroni uses; empty if they are unknown, None if it learns more.
+
+    A running Patroni keeps those that it was started with, whatever its files say by now.
+    """
+    if not found.is_patroni:
+        return None
+    if not (process := found.installation.process):
+        return found.access.urls if found.uses_proxies else None
+    if found.uses_proxies:
+        # The result may be the advice to delete the setting. Note it now, even in a preview, or the
+        # next probe would not know that the process still has it.
+        memory.note_start(found)
+    return memory.recall(found, process).proxies
 
 
 def _paths(found: ProgramConfiguration) -> TlsPaths:

@@ -42,7 +42,7 @@ def apply(
         _verify_new_files(request, changes, found, staged)
         for before, loaded, is_new in running:
             times = memory.change_times(before) if loaded.has_login else None
-            memory.remember(before, loaded.paths, times, due=loaded.reload_is_due or is_new)
+            memory.remember(before, loaded, times, due=loaded.reload_is_due or is_new)
 
     path = directory = changes.place.directory
     try:

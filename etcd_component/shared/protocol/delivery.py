@@ -14,7 +14,7 @@ from etcd_component.shared.pki import certificates
 
 Mode = Literal["look", "write", "reload"]
 LOOK: Final = "look"
-"""Change nothing."""
+"""Change no file of the client, and send no signal."""
 WRITE: Final = "write"
 """Put the files and settings in place, after a login with them has worked. Send no signal."""
 RELOAD: Final = "reload"
@@ -116,10 +116,12 @@ class Probe:
     member: str = ""
     """The `member_key` of a Patroni; empty for another program, or for the delivered files."""
     uses_proxies: bool = False
-    """Whether Patroni's configured endpoints were tried instead of the voters.
+    """Whether the endpoints that Patroni was started with were tried instead of the voters.
 
-    A Patroni that connects through proxies never uses any other endpoints.
+    A Patroni with `use_proxies` never uses any other endpoints.
     """
+    is_assumed: bool = False
+    """Whether those endpoints are unknown, so that the ones in Patroni's files were tried."""
 
 
 @dataclass(frozen=True)

@@ -1,11 +1,13 @@
 """A server tries every voter, or only the proxies of a Patroni that has some."""
 
+import json
 import socket
 import threading
 from dataclasses import replace
 
 import pytest
 
+from etcd_component.guest.patroni import memory
 from etcd_component.guest.programs import etcd_login
 from etcd_component.shared.protocol.delivery import LOOK, WRITE, Probe, ProbeFailure
 from tests.support.running.waiting import NEVER
@@ -89,6 +91,61 @@ def test_with_use_proxies_only_the_proxies_are_tried(server, etcd, closed):
     assert probes(server, bundle, etcd.endpoint, closed) == (
         Probe((proxy,), (), KEY, uses_proxies=True),
     )
+
+
+@pytest.fixture
+def bound(server, etcd):
+    """Start a Patroni with `use_proxies` on the first member; return its file."""
+    file = server.one_file(etcd.bundle())
+    file.write_text(file.read_text() + "  use_proxies: true\n")
+    server.start()
+    return file
+
+
+def delete_use_proxies(file):
+    file.write_text(file.read_text().replace("  use_proxies: true\n", ""))
+
+
+def test_use_proxies_keeps_the_endpoints_of_the_start_over_a_delivery(server, etcd, bound, second):
+    grown = replace(etcd.bundle(), endpoints=(etcd.endpoint, second))
+    assert not server.visit(grown, config=bound).error
+    assert second in bound.read_text()
+    assert probes(server, grown, *grown.endpoints) == (Probe((etcd.endpoint,), (), KEY, True),)
+    server.start()
+    assert probes(server, grown, *grown.endpoints) == (Probe(grown.endpoints, (), KEY, True),)
+
+
+def test_only_a_restart_ends_use_proxies(server, etcd, bound, second):
+    before = probes(server, bundle := etcd.bundle(), etcd.endpoint, second)
+    delete_use_proxies(bound)
+    assert probes(server, bundle, etcd.endpoint, second) == before
+    server.start()
+    assert probes(server, bundle, etcd.endpoint, second) == (
+        Probe((etcd.endpoint, second), (), KEY),
+    )
+
+
+def test_use_proxies_that_was_added_since_the_start_is_not_in_effect(server, etcd, bundle, second):
+    server.visit(bundle, tries_login=False)
+    file = server.etc / "patroni/config.yml"
+    file.write_text(file.read_text() + "  use_proxies: true\n")
+    assert probes(server, bundle, second) == (Probe((second,), (), KEY),)
+
+
+@pytest.mark.parametrize("has_former_note", [False, True])
+def test_the_endpoints_of_an_unseen_start_are_only_assumed(server, etcd, bound, has_former_note):
+    if has_former_note:  # As release 0.10 wrote it, and kept it over its own deliveries.
+        server.visit(etcd.bundle(), tries_login=False)
+        (note,) = memory.DIRECTORY.iterdir()
+        former = {
+            key: each for key, each in json.loads(note.read_text()).items() if key != "proxies"
+        }
+        note.write_text(json.dumps(former))
+    bound.write_text(bound.read_text())
+    expected = (Probe((etcd.endpoint,), (), KEY, uses_proxies=True, is_assumed=True),)
+    assert probes(server, etcd.bundle(), etcd.endpoint) == expected
+    delete_use_proxies(bound)
+    assert probes(server, etcd.bundle(), etcd.endpoint) == expected
 
 
 def test_a_server_without_files_tries_the_ports(server, etcd, closed):
