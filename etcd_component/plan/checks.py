@@ -183,7 +183,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(versions.refuse_unsupported_change),
         _each_cluster(lost_voters.refuse_removal_without_quorum),
     ],
-    CheckStage.STORED_LOGINS: [rule.refusals, reachability_problems.refusals],
+    CheckStage.STORED_LOGINS: [rule.refusals],
     CheckStage.CORRECTED_LOGINS: [rule.refusals, deletions.refuse_losing_sound_data],
     CheckStage.ADVICE: [
         _each_cluster(adopted_settings.warn_if_auth_is_off),

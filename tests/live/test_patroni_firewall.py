@@ -22,12 +22,14 @@ from tests.live.patroni_pair import (
     same_primary,
     start_with_hosts,
 )
+from tests.live.runbooks import in_project
 from tests.live.runs import words
 
 __all__ = ["pair"]
 
 pytestmark = pytest.mark.feature("patroni")
 
+CUT_OFF = "could cut Patroni off from etcd, because"
 KEPT = "etcd-1 was not removed, and nothing was deleted, because the primary of main on"
 
 
@@ -88,15 +90,15 @@ def test_no_option_takes_that_member_away_except_an_accepted_demotion(pair, node
     primary, _ = leader_and_replica(pair)
     old, up = process(nodes, FIRST, "etcd"), ("up", "--yes", "--skip-preview")
 
-    with close_ports(pair, primary, 2, 3):
+    with close_ports(pair, primary, 2, 3, 4):
         with same_primary(pair):
             replaced = stack.pulumi(*up, "--replace", "**etcd-1-member", check=False)
-            assert "etcd-1 cannot leave and join again, because the primary" in words(replaced)
-
-            declare(stack, pair, 1, 2, 3, etcd_snapshot_count=20000)
-            assert "may demote a primary at the restart of etcd-1" in words(stack.preview())
+            assert f"the replacement of etcd-1 {CUT_OFF} the primary" in words(replaced)
 
             declare(stack, pair, 2, 3)
+            assert f"the removal of etcd-1 {CUT_OFF}" in words(stack.pulumi(*up, check=False))
+
+            declare(stack, pair, 2, 3, 4)
             assert "the update will fail before it removes etcd-1," in words(stack.preview())
             assert KEPT in words(stack.pulumi(*up, "--continue-on-error", check=False))
             printed = stack.action("up", "--yes", check=False)
@@ -105,7 +107,45 @@ def test_no_option_takes_that_member_away_except_an_accepted_demotion(pair, node
             assert not re.search("at the end|etcd-1 left", printed)
             assert process(nodes, FIRST, "etcd") == old
 
-        declare(stack, pair, 2, 3, etcd_accept_demotion=["main"])
+        declare(stack, pair, 2, 3, 4, etcd_accept_demotion=["main"])
+        assert "etcd-1 leaves at the end" in words(stack.up())
+
+
+@pytest.mark.slow
+def test_a_primarys_only_voter_restarts_in_the_failsafe_mode(pair, nodes, project):
+    stack = start_with_hosts(project, pair)
+    (primary, _), old = leader_and_replica(pair), process(nodes, FIRST, "etcd")
+
+    with same_primary(pair), close_ports(pair, primary, 2, 3):
+        declare(stack, pair, 1, 2, 3, etcd_snapshot_count=20000)
+        refused = words(stack.up(check=False))
+        assert f"the restart of etcd-1 {CUT_OFF} the primary" in refused
+        assert "`patronictl edit-config -s failsafe_mode=true`" in refused
+        refused = " ".join(in_project(stack, "etcd-cluster defrag", status=1).split())
+        assert "etcd-1 is not defragmented, because the primary of main on" in refused
+        assert process(nodes, FIRST, "etcd") == old
+
+        pair.patronictl("edit-config", "-s", "failsafe_mode=true", "--force")
+        for _ in range(2):
+            pair.wait_for_contact()
+        stack.up()
+        assert process(nodes, FIRST, "etcd") != old
+        in_project(stack, "etcd-cluster defrag")
+
+
+@pytest.mark.slow
+def test_a_replica_may_miss_a_restart_but_keeps_its_last_voter(pair, nodes, project):
+    stack = start_with_hosts(project, pair)
+    (_, replica), old = leader_and_replica(pair), process(nodes, FIRST, "etcd")
+
+    with same_primary(pair), close_ports(pair, replica, 2, 3) as firewall:
+        declare(stack, pair, 1, 2, 3, etcd_snapshot_count=20000)
+        stack.up()
+        assert process(nodes, FIRST, "etcd") != old
+
+        declare(stack, pair, 2, 3, etcd_snapshot_count=20000)
+        assert f"the removal of etcd-1 {CUT_OFF} the replica" in words(stack.up(check=False))
+        firewall.close()
         assert "etcd-1 leaves at the end" in words(stack.up())
 
 
@@ -144,8 +184,8 @@ def test_a_yaml_program_keeps_that_member_too(pair, nodes, project, tmp_path):
     pair.start_patroni()
     (primary, _), old = leader_and_replica(pair), process(nodes, FIRST, "etcd")
 
-    with same_primary(pair), close_ports(pair, primary, 2, 3) as firewall:
-        declare_nodes(2, 3)
+    with same_primary(pair), close_ports(pair, primary, 2, 3, 4) as firewall:
+        declare_nodes(2, 3, 4)
         for options in ((), ("--continue-on-error",)):
             failed = stack.pulumi("up", "--yes", "--skip-preview", *options, check=False)
             print(failed.text)

@@ -10,6 +10,7 @@ from etcd_component.model import Delivery
 from etcd_component.observe.clients import client_servers, known_members
 from etcd_component.plan.delivery import login_verdicts, reachability
 from etcd_component.plan.delivery.reachability_types import RemovalCheck
+from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.delivery import request
@@ -33,15 +34,18 @@ def check_removal(
     # Read the keys after the connection tests, because the primary may change while those tests
     # wait for a server that does not answer.
     reading = read_scopes()
-    seen = reachability.judge(plan, reading, reports, voters)
-    doubt = reading.doubt if reading.error or reading.is_stale else ""
-    if not any(each.failures or each.unlisted for each in seen.reaches):
-        return RemovalCheck(seen, {}, doubt)
+    prefixes = {each.name: each.permission.key for each in login_verdicts.patroni_clients(plan)}
+    seen = reachability.judge(LoginsView(reading, reports=reports, prefixes=prefixes), voters)
+    seen = seen.excluding(plan.cluster.settings.accept_demotion)
+    unread = reachability.find_unread_scopes(plan, reading)
+    if not (unread or seen.unchecked or any(e.failures or e.unlisted for e in seen.reaches)):
+        return RemovalCheck(reachability.removal_step(removal, ()), seen, {})
     leaving = {each.name: each.node for each in plan.leaving if each.name in removal.going}
     endpoints = known_members.ask_members(plan, {**removal.others, **leaving})
     serving = {name for each in endpoints.values() for name in each.serving}
     down = voters.keys() - serving if endpoints else set()
-    return RemovalCheck(seen.without(down), endpoints, doubt)
+    step = reachability.removal_step(removal, down)
+    return RemovalCheck(step, seen.without(down), endpoints, unread, reading.doubt)
 
 
 def _probe(

@@ -4,38 +4,50 @@ A probe is a server's attempt to connect to the voters. `reachability_problems` 
 into words.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
-from etcd_component.plan.delivery import login_verdicts, tokens
-from etcd_component.plan.delivery.reachability_types import Reach, Reachability, RemovalCheck
-from etcd_component.plan.patroni import known_members
+from etcd_component.plan import recovery
+from etcd_component.plan.delivery import login_verdicts
+from etcd_component.plan.delivery.reachability_types import (
+    Interruption,
+    Obstacle,
+    Reach,
+    Reachability,
+    RemovalCheck,
+    Unchecked,
+)
+from etcd_component.plan.engine.replace_option import replaced_members
+from etcd_component.plan.observations import LoginsView
+from etcd_component.plan.patroni import known_members, unread_keys
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
-from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
+from etcd_component.plan.types import ClusterPlan, MemberAction, StackPlan, names_of
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import DeliveryReport, Probe
 
 Reports = Mapping[str, Mapping[str, DeliveryReport]]
 """The reports of servers, by client and address."""
+REMOVAL = "removal"
 
 
 def find_guarded_removal(stack: StackPlan, plan: ClusterPlan) -> Departure | None:
     """Return the removal of voters that must be checked from Patroni's `hosts` first, or None."""
-    if tokens.recovers_cluster(plan) or not login_verdicts.patroni_clients(plan):
+    if recovery.recovers_cluster(stack, plan) or not login_verdicts.patroni_clients(plan):
         return None
     removals = (each for each in plan.departures if each.change is DepartureKind.REMOVAL)
     return next((each for each in removals if any(map(stack.run.may_update, each.going))), None)
 
 
 def endpoints_before(plan: ClusterPlan) -> dict[str, str]:
-    """Return the endpoint of each voter before the update, by name."""
+    """Return the endpoint of each voter before the update, by name. An adoption keeps them."""
     records = map(plan.previous.instance, (*names_of(plan.staying), *names_of(plan.leaving)))
+    adopted = (each.instance for each in plan.members_to(MemberAction.ADOPT))
     return {
         each.name: each.client_url.partition("://")[2]
         for each in records
         if each.client_url and not each.is_learner
-    }
+    } | {each.name: each.endpoint for each in adopted if not each.learner}
 
 
 def endpoints_before_removal(plan: ClusterPlan, removal: Departure) -> dict[str, str]:
@@ -51,6 +63,64 @@ def endpoints_of_new_voters(plan: ClusterPlan) -> dict[str, str]:
         return {}
     new = (*plan.joining, *(each for each in plan.staying if each.is_promoted))
     return {each.name: each.instance.endpoint for each in new if not each.instance.learner}
+
+
+def find_interruptions(
+    stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps
+) -> Iterator[tuple[Interruption, Reachability]]:
+    """Yield the ordinary steps that take voters away, each with what Patroni reaches by then.
+
+    Members restart one at a time, but all that get a new address restart together. The servers have
+    probed the voters before the update, so nothing is known about a new endpoint.
+    """
+    view, before = (
+        stack.observed.logins.get(plan.cluster.name, LoginsView()),
+        endpoints_before(plan),
+    )
+    seen = judge(view, before).without(view.down)
+    # The repair of a voter that serves is no recovery, and restarts it if its files were edited.
+    repaired = () if steps.is_cure else names_of(each for each in plan.staying if each.repairs)
+    stopping = {*steps.stopping, *filter(stack.run.may_update, repaired)} - view.down
+    staying = [each for name, each in plan.members.items() if name in stopping & {*before}]
+    replaced = replaced_members(stack) & {*names_of(staying)}
+    moving = tuple(each.name for each in staying if before[each.name] != each.instance.endpoint)
+    for name in sorted(replaced):
+        yield Interruption("replacement", (name,)), seen
+    if moving:
+        yield Interruption("change of the endpoint", moving), seen
+    # A restore stops all members at once, which only a pause covers. `outages` asks for that.
+    for name in () if plan.restore else names_of(staying):
+        if name not in {*replaced, *moving}:
+            yield Interruption("restart", (name,), is_brief=True), seen.after_arrival(moving)
+    if leaving := tuple(name for name in names_of(plan.leaving) if name in stopping):
+        arriving = _arriving_before_removal(stack, plan)
+        yield Interruption(REMOVAL, leaving, arriving=arriving), seen.after_arrival(arriving)
+
+
+def _arriving_before_removal(stack: StackPlan, plan: ClusterPlan) -> tuple[str, ...]:
+    """Return the voters whose new endpoints the check before the removal will probe."""
+    if (removal := find_guarded_removal(stack, plan)) is None:
+        return ()
+    new = {*removal.arriving, *endpoints_of_new_voters(plan)}
+    return tuple(name for name in removal.others if name in new)
+
+
+def removal_step(removal: Departure, down: Collection[str]) -> Interruption:
+    """Return the removal of the leaving voters that serve. Removing another one is a recovery."""
+    return Interruption(REMOVAL, tuple(name for name in removal.going if name not in down))
+
+
+def is_decided_later(step: Interruption, patroni: Reach | Unchecked) -> bool:
+    """Return whether a new endpoint may save a Patroni, as only the check before a removal sees."""
+    return bool(step.arriving) and isinstance(patroni, Reach) and not patroni.uses_proxies
+
+
+def find_unread_scopes(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]:
+    """Return the scopes that may be in use and are not accepted, if the keys could not be read."""
+    if not (reading.error or reading.is_stale):
+        return []
+    expected = unread_keys.expected_scopes(reading, unread_keys.declared_prefixes(plan))
+    return [e for e in expected if not is_accepted(e.prefix, plan.cluster.settings.accept_demotion)]
 
 
 def assume_primaries(reading: ScopesReading, earlier: ScopesReading) -> ScopesReading:
@@ -76,41 +146,50 @@ def _find_primary(scope: Scope) -> str:
     return scope.leader or next((each.name for each in scope.servers if each.is_primary), "")
 
 
-def judge(
-    plan: ClusterPlan, reading: ScopesReading, reports: Reports, voters: Mapping[str, str]
-) -> Reachability:
+def judge(view: LoginsView, voters: Mapping[str, str]) -> Reachability:
     """Return which of the `voters` each Patroni can reach, according to its server's probes.
 
     `voters` maps names to endpoints.
     """
-    prefixes = [each.permission.key for each in login_verdicts.patroni_clients(plan)]
-    reading = assume_primaries(reading, ScopesReading())
-    reaches, unchecked = [], []
-    for key, (scope, member) in login_verdicts.members_below(reading, *prefixes).items():
-        if is_accepted(scope.prefix, plan.cluster.settings.accept_demotion):
-            continue
-        is_primary = member.name == scope.leader
-        address, probe = next(_find_probes(key, member, reports), ("", None))
-        if probe is None:
-            if is_primary:
-                unchecked.append(scope)
-        # Skip a Patroni that reaches an endpoint other than a voter's. That is a proxy, and the
-        # server cannot see which members are behind it.
-        elif {*probe.reached} <= {*voters.values()}:
-            failed = {each.endpoint: each for each in probe.failures}
-            reached = tuple(name for name, each in voters.items() if each in probe.reached)
-            failures = {name: failed[each] for name, each in voters.items() if each in failed}
-            # With `use_proxies`, Patroni knows only the voters that its own settings list, so count
-            # the voters that were not probed as unlisted.
-            untried = (name for name in voters if name not in {*reached, *failures})
-            unlisted = tuple(untried) if probe.uses_proxies and reached else ()
-            reaches.append(Reach(scope, is_primary, address, reached, failures, unlisted))
-    errors = {
-        address: report.error
-        for address, report in _by_address(reports)
-        if report.error and not report.probes
-    }
-    return Reachability(reaches, unchecked, [*errors.items()])
+    reading = assume_primaries(view.reading, ScopesReading())
+    members = login_verdicts.members_below(reading, *view.prefixes.values())
+    found: list[Reach | Unchecked] = []
+    for key, (scope, member) in members.items():
+        if probed := next(_find_probes(key, member, view.reports), None):
+            found.append(_judge_probe(scope, member, *probed, voters))
+        elif silent := login_verdicts.silent_servers(scope, member, view):
+            found += (Unchecked(scope, member.name, Obstacle.SERVER_FAILS, *e) for e in silent)
+        else:
+            found.append(Unchecked(scope, member.name, Obstacle.NOT_IN_HOSTS))
+    return Reachability(
+        [each for each in found if isinstance(each, Reach)],
+        [each for each in found if isinstance(each, Unchecked)],
+    )
+
+
+def has_real_proxy(probe: Probe, voters: Collection[str]) -> bool:
+    """Return whether Patroni is bound to proxies, and not to the endpoints of these `voters`.
+
+    An endpoint that fails beside that of a voter is taken for a former member's.
+    """
+    tried = {*probe.reached, *(each.endpoint for each in probe.failures)}
+    return probe.uses_proxies and (tried.isdisjoint(voters) or not {*probe.reached} <= {*voters})
+
+
+def _judge_probe(
+    scope: Scope, member: Server, address: str, probe: Probe, voters: Mapping[str, str]
+) -> Reach | Unchecked:
+    is_primary = member.name == scope.leader
+    if has_real_proxy(probe, voters.values()):
+        return Unchecked(scope, member.name, Obstacle.REAL_PROXY, address)
+    if probe.is_assumed:
+        return Unchecked(scope, member.name, Obstacle.START_UNKNOWN, address)
+    failed = {each.endpoint: each for each in probe.failures}
+    reached = tuple(name for name, each in voters.items() if each in probe.reached)
+    failures = {name: failed[each] for name, each in voters.items() if each in failed}
+    untried = tuple(name for name in voters if name not in {*reached, *failures})
+    unlisted = untried if probe.uses_proxies else ()
+    return Reach(scope, is_primary, address, reached, failures, unlisted, probe.uses_proxies)
 
 
 def compute_wait_for_reached_voter(removal: Departure, check: RemovalCheck) -> Wait | None:
@@ -121,7 +200,12 @@ def compute_wait_for_reached_voter(removal: Departure, check: RemovalCheck) -> W
     waits = []
     for reach in check.seen.reaches:
         usable = {name: node for name, node in removal.others.items() if name in reach.reached}
-        if usable and reach.failures and not {*removal.going}.isdisjoint(reach.reached):
+        if (
+            usable
+            and reach.failures
+            and not reach.uses_proxies
+            and not {*removal.going}.isdisjoint(reach.reached)
+        ):
             narrowed = replace(removal, others=usable)
             waits.append(known_members.compute_wait(narrowed, [reach.scope], check.endpoints))
     needed = (each for each in waits if each and each.seconds)

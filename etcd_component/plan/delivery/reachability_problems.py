@@ -7,89 +7,112 @@ from etcd_component.advice.database_servers import BEFORE_RESTART
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
-from etcd_component.plan.delivery import reachability, tokens
-from etcd_component.plan.delivery.reachability_types import Reach, Reachability, RemovalCheck
-from etcd_component.plan.engine.replace_option import replaced_members
+from etcd_component.plan import recovery
+from etcd_component.plan.delivery import login_verdicts, reachability
+from etcd_component.plan.delivery.login_verdicts import Verdict
+from etcd_component.plan.delivery.reachability_types import (
+    Interruption,
+    Obstacle,
+    Reach,
+    Reachability,
+    RemovalCheck,
+    Unchecked,
+)
+from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.instructions import setting_to_accept
-from etcd_component.plan.patroni.types import Departure
+from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.problem import PlanProblem
-from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
+from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.protocol.delivery import ProbeFailure
 from etcd_component.text.words import inflect, join_words, sentence
 
+Endangered = Sequence[Reach | Unchecked]
+_CHECKS_BY_HAND = {
+    Obstacle.NOT_IN_HOSTS: Text("Run the check in {etcd-cluster:help members} on that server"),
+    Obstacle.REAL_PROXY: "Make sure that the proxy forwards to a member that still serves then",
+}
 
-def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Refuse `--replace` for the only voter that a primary reaches.
 
-    Removals are normally checked just before Pulumi's deletions, at the end of the update. A
-    replaced member leaves earlier, so that check would come too late.
+def objections(stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps) -> Iterator[Objection]:
+    """Object to each step that could take the last voter away from a Patroni.
+
+    A Patroni is named only for the first such step.
     """
-    replaced = replaced_members(stack)
-    for plan, seen in _judge_probes(stack):
-        if primaries := _primaries(seen.depending_on(replaced)):
+    skipped = _find_failing_logins(stack, plan)
+    named: set[tuple[str, str]] = set()
+    for step, seen in reachability.find_interruptions(stack, plan, steps):
+        endangered = [
+            each
+            for each in seen.endangered_by(step)
+            if (each.scope.prefix, each.address) not in named
+            and not reachability.is_decided_later(step, each)
+            and not (each.scope.prefix in skipped and _has_no_connection(each))
+        ]
+        named |= {(each.scope.prefix, each.address) for each in endangered}
+        # Object for each scope separately, because the demotion of some may be accepted.
+        for scope in dict.fromkeys(each.scope for each in endangered):
+            own = [each for each in endangered if each.scope == scope]
             text = Coded(
-                "replacement-cuts-off-primary",
-                "{name} cannot leave and join again, because {causes}",
-                name=primaries[0].reached[0],
-                causes=_describe_all(primaries),
+                "step-cuts-off-patroni",
+                "{step} could cut Patroni off from etcd, because {causes}",
+                step=str(step),
+                causes=describe_all(own),
             )
-            yield PlanProblem(plan.place, text, _advise_after_refusal(plan, primaries))
+            keys = stack.observed.patroni[plan.cluster.name]
+            pause = advise_on_pause(keys.write_obstacle, is_brief=step.is_brief)
+            yield Objection(text, [scope], ["first " + advise_all(own), *pause])
 
 
 def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Warn of the removals, restarts and new addresses that may cut off a primary."""
-    for plan, seen in _judge_probes(stack):
-        removal = reachability.find_guarded_removal(stack, plan)
-        # Warn only in a preview. An update checks the removal later, after new members have joined.
-        if removal and stack.run.is_preview:
-            yield from _warn_of_removal(plan, removal, seen)
-            yield from _warn_of_unchecked(plan, removal.going, seen)
-        if replaced := sorted(replaced_members(stack) & {*plan.members}):
-            yield from _warn_of_unchecked(plan, replaced, seen)
-        yield from _warn_of_interruptions(stack, plan, seen)
+    """Warn of the Patronis that no check can see, and in a preview of a failure that comes late."""
+    for plan in map(stack.cluster, stack.observed.logins):
+        steps, accepted = recovery.classify(stack, plan), plan.cluster.settings.accept_demotion
+        for step, seen in reachability.find_interruptions(stack, plan, steps):
+            # An update checks a removal again later, after new members have joined, and warns then.
+            if stack.run.is_preview or step.noun != reachability.REMOVAL:
+                yield from _warn_of_late_refusal(plan, step, seen.excluding(accepted))
+                yield from warn_of_unseen(plan, step, seen.excluding(accepted))
 
 
-def refuse_removal(
-    plan: ClusterPlan, removal: Departure, check: RemovalCheck
-) -> PlanProblem | None:
+def refuse_removal(plan: ClusterPlan, check: RemovalCheck) -> PlanProblem | None:
     """Return why the voters must not leave now, or None if they may."""
-    if not (primaries := _primaries(check.seen.depending_on(removal.going))):
+    if endangered := check.seen.endangered_by(check.step):
+        causes, advice = describe_all(endangered), advise_all(endangered)
+        scopes = [each.scope.name for each in endangered]
+    elif check.unread and check.step.voters:
+        causes = f"Patroni's keys could not be read ({check.doubt})"
+        advice = by_hand(Action.LOOK, Text("follow {etcd-cluster:status}"))
+        scopes = [each.name for each in check.unread]
+    else:
         return None
     text = Coded(
-        "removal-cuts-off-primary",
+        "removal-cuts-off-patroni",
         "{kept}, and nothing was deleted, because {causes}",
-        kept=sentence(removal.going, "<was|were> not removed"),
-        causes=_describe_all(primaries),
+        kept=sentence(check.step.voters, "<was|were> not removed"),
+        causes=causes,
     )
-    return PlanProblem(plan.place, text, _advise_after_refusal(plan, primaries))
+    accept = setting_to_accept(sorted({*scopes}), plan.cluster.settings.accept_demotion)
+    remedy = Remedy("{advice}, and run {up} again", advice=advice, up=UP)
+    alternative = "to accept that Patroni loses etcd instead, set " + accept
+    return PlanProblem(plan.place, text, remedy.with_alternatives(alternative))
 
 
-def warn_before_removal(
-    plan: ClusterPlan, removal: Departure, check: RemovalCheck
+def warn_of_unseen(
+    plan: ClusterPlan, step: Interruption, seen: Reachability
 ) -> Iterator[PlanProblem]:
-    """Yield the warnings for a removal that goes ahead."""
-    yield from _warn_of_unchecked(plan, removal.going, check.seen, check.doubt)
-    if replicas := check.seen.depending_on(removal.going):
+    """Warn of the Patronis that no check can see, if voters leave their endpoints for good."""
+    unseen = [each for each in seen.unchecked if each.obstacle.is_lasting]
+    if unseen and step.voters and not step.is_brief:
         text = Coded(
-            "removal-cuts-off-replica",
-            "a replica loses etcd and can no longer take over, because {causes}",
-            causes=_describe_all(replicas),
+            "reachability-unchecked",
+            "it was not checked that Patroni still reaches etcd after {step}: {reasons}",
+            step=str(step),
+            reasons=join("; ", dict.fromkeys(map(_describe, unseen))),
         )
-        yield PlanProblem(plan.place, text, _advise_all(replicas), is_warning=True)
-    for reach in _primaries(check.seen.reaches):
-        # Warn even if this primary still renews its key. It may do so over a connection that was
-        # opened before a firewall began to block new ones.
-        if reach.failures and not reach.reached:
-            text = Coded(
-                "primary-reaches-no-voter",
-                "the primary of {scope} may be demoted, because {address} cannot reach {missed}",
-                scope=reach.scope.name,
-                address=reach.address,
-                missed=describe_failures(reach.failures),
-            )
-            yield PlanProblem(
-                plan.place, text, _advise_all([reach]), is_warning=True, rank=Rank.URGENT
-            )
+        advice = join(". ", dict.fromkeys(_CHECKS_BY_HAND[each.obstacle] for each in unseen))
+        yield PlanProblem(
+            plan.place, text, by_hand(Action.LOOK, advice), is_warning=True, separator=". "
+        )
 
 
 def warn_of_new_voters(
@@ -142,140 +165,128 @@ def advise_on_failures(
     return by_hand(Action.OPEN_PORT, words)
 
 
-def _judge_probes(stack: StackPlan) -> Iterator[tuple[ClusterPlan, Reachability]]:
-    """Yield each cluster's plan, with the voters that each of its Patronis can reach.
+def _find_failing_logins(stack: StackPlan, plan: ClusterPlan) -> set[str]:
+    """Return the prefixes of the scopes in which the check of the logins has found a fault.
 
-    The servers probed the voters before the update, when they also tried Patroni's logins.
+    A server that is silent or has wrong files fails its probes too. That check names the fault, or
+    else the update corrects the files and has the server probe again.
     """
-    for name, view in stack.observed.logins.items():
-        plan = stack.cluster(name)
-        voters = reachability.endpoints_before(plan)
-        seen = reachability.judge(plan, view.reading, view.reports, voters)
-        yield plan, seen.without(view.down)
+    view = stack.observed.logins.get(plan.cluster.name, LoginsView())
+    failing = (
+        *login_verdicts.find_blocking(plan, view),
+        *login_verdicts.with_verdict(Verdict.SILENT, plan, view),
+        *login_verdicts.with_verdict(Verdict.TO_CORRECT, plan, view),
+    )
+    return {each.scope.prefix for each in failing}
 
 
-def _warn_of_removal(
-    plan: ClusterPlan, removal: Departure, seen: Reachability
+def _has_no_connection(patroni: Reach | Unchecked) -> bool:
+    if isinstance(patroni, Reach):
+        return not patroni.reached
+    return patroni.obstacle is Obstacle.SERVER_FAILS
+
+
+def _warn_of_late_refusal(
+    plan: ClusterPlan, step: Interruption, seen: Reachability
 ) -> Iterator[PlanProblem]:
-    if primaries := _primaries(seen.depending_on(removal.going)):
-        new = reachability.endpoints_of_new_voters(plan)
+    endangered = seen.endangered_by(step)
+    if pending := [each for each in endangered if reachability.is_decided_later(step, each)]:
         text = Coded(
-            "removal-may-cut-off-primary",
-            "the update will fail before it removes {going}{unless}, because {causes}",
-            going=join_words(removal.going),
-            unless=f", unless the primary can reach {' or '.join(new)} by then" if new else "",
-            causes=_describe_all(primaries),
+            "removal-may-cut-off-patroni",
+            "the update will fail before it removes {going}, unless Patroni can reach {new} by"
+            " then, because {causes}",
+            going=join_words(step.voters),
+            new=" or ".join(step.arriving),
+            causes=describe_all(pending),
         )
-        remedy = _advise_all(primaries)
         yield PlanProblem(
-            plan.place, text, remedy, is_warning=True, rank=Rank.URGENT, afterwards=""
+            plan.place, text, advise_all(pending), is_warning=True, rank=Rank.URGENT, afterwards=""
         )
 
 
-def _warn_of_interruptions(
-    stack: StackPlan, plan: ClusterPlan, seen: Reachability
-) -> Iterator[PlanProblem]:
-    """Warn of a primary that reaches only voters that stop at the same time.
+def describe_all(endangered: Endangered) -> str:
+    """Return why these Patronis may lose etcd, as the clauses after "because"."""
+    return join(", and ", dict.fromkeys(map(_describe, endangered)))
 
-    Members restart one at a time, but all that get a new address restart together.
+
+def advise_on_pause(write_obstacle: str, *, is_brief: bool) -> Iterator[str]:
+    """Yield the way out for a Patroni that would lose etcd only briefly, or why there is none.
+
+    `write_obstacle` says why etcd takes no writes, and so no pause.
     """
-    stopping = {*tokens.stopping_voters(stack, plan, ())} - {*names_of(plan.leaving)}
-    stopping -= replaced_members(stack)
-    before = reachability.endpoints_before(plan)
-    moving = {
-        each.name
-        for each in plan.staying
-        if each.name in stopping and before.get(each.name) != each.instance.endpoint
-    }
-    for reach in _primaries(seen.reaches):
-        if reach.depends_on(moving):
-            change = "new address"
-        # Do not warn of a restart if Patroni stays paused: it then keeps its primary, and finds the
-        # member again after the restart.
-        elif any(reach.depends_on([name]) for name in stopping) and not reach.scope.stays_paused:
-            change = "restart"
-        else:
-            continue
-        text = Coded(
-            "only-reached-voter-stops",
-            "Patroni may demote a primary at the {change} of {names}, because {cause}",
-            change=change,
-            names=join_words(reach.reached),
-            cause=_describe(reach),
-        )
-        remedy = Remedy("first {advice}", advice=_advise_all([reach]))
-        yield PlanProblem(
-            plan.place, text, remedy, is_warning=True, rank=Rank.URGENT, afterwards=""
+    if write_obstacle:
+        yield f"Patroni cannot be paused while {write_obstacle}"
+    elif is_brief:
+        yield (
+            "Or run `patronictl pause --wait`, and `patronictl resume` afterwards. Or turn the"
+            " failsafe mode on with `patronictl edit-config -s failsafe_mode=true`"
         )
 
 
-def _warn_of_unchecked(
-    plan: ClusterPlan, going: Sequence[str], seen: Reachability, doubt: str = ""
-) -> Iterator[PlanProblem]:
-    if doubt:
-        primary, reasons = "each primary", [f"Patroni's keys could not be read ({doubt})"]
-    elif seen.unchecked:
-        primary = f"the primary of {join_words(each.name for each in seen.unchecked)}"
-        reasons = [
-            Text("{address} could not be asked ({error})", address=address, error=error)
-            for address, error in seen.errors
-        ]
+def _describe(patroni: Reach | Unchecked) -> str:
+    who = f"{'the primary' if patroni.is_primary else 'the replica'} of {patroni.scope.name}"
+    if isinstance(patroni, Unchecked):
+        return _describe_obstacle(who, patroni)
+    text = f"{who} on {patroni.address} "
+    if patroni.reached:
+        text += f"reaches only {join_words(patroni.reached)}"
     else:
-        return
-    text = Coded(
-        "reachability-unchecked",
-        "it was not checked that {primary} reaches a member other than {going}: {reasons}",
-        primary=primary,
-        going=join_words(going),
-        reasons=join("; ", reasons) or Text("its server is not in the client's `hosts`"),
-    )
-    advice = Text("Run the check in {etcd-cluster:help members} on that server")
-    yield PlanProblem(
-        plan.place, text, by_hand(Action.LOOK, advice), is_warning=True, separator=". "
-    )
-
-
-def _primaries(reaches: Sequence[Reach]) -> list[Reach]:
-    return [each for each in reaches if each.is_primary]
-
-
-def _describe(reach: Reach) -> str:
-    role = "the primary" if reach.is_primary else "the replica"
-    text = f"{role} of {reach.scope.name} on {reach.address} reaches only"
-    text += f" {join_words(reach.reached)}"
-    if reach.failures:
-        text += f", and not {describe_failures(reach.failures)}"
-    if reach.unlisted:
-        text += f", and `use_proxies` hides {join_words(reach.unlisted)} from it"
+        text += "reaches no voter"
+    if patroni.failures:
+        text += ", and not " if patroni.reached else ", not "
+        text += describe_failures(patroni.failures)
+    if patroni.unlisted:
+        text += f", and `use_proxies` hides {join_words(patroni.unlisted)} from it"
     return text
 
 
-def _describe_all(reaches: Sequence[Reach]) -> str:
-    return ", and ".join(map(_describe, reaches))
+def _describe_obstacle(who: str, patroni: Unchecked) -> str:
+    match patroni.obstacle:
+        case Obstacle.SERVER_FAILS:
+            return Text(
+                "{address} could not be asked which voters {who} reaches ({error})",
+                address=patroni.address,
+                who=who,
+                error=patroni.error,
+            )
+        case Obstacle.START_UNKNOWN:
+            return (
+                f"`use_proxies` binds {who} on {patroni.address} to the endpoints that it was"
+                " started with, and its files have changed since"
+            )
+        case Obstacle.REAL_PROXY:
+            return f"{who} on {patroni.address} connects through a proxy"
+        case Obstacle.NOT_IN_HOSTS:
+            return f"the server of {who} is not in the client's `hosts`"
 
 
-def _advise(reach: Reach) -> Remedy:
-    if reach.failures:
-        return advise_on_failures(reach.address, reach.failures.values())
+def advise_on_use_proxies(servers: Sequence[str]) -> Remedy:
+    """Return the advice that lets a Patroni which is bound to members learn of others."""
     words = (
-        f"delete `use_proxies` on {reach.address}, and restart Patroni there in a pause"
-        f" ({BEFORE_RESTART})"
+        f"delete any `use_proxies` from Patroni's configuration on {join_words(servers)}, and"
+        f" restart Patroni there in a pause, because a reload keeps that setting ({BEFORE_RESTART})"
     )
     return by_hand(Action.OTHER, words)
 
 
-def _advise_all(reaches: Sequence[Reach]) -> Remedy:
+def advise_all(endangered: Endangered) -> Remedy:
     """Advise once for each server, which may run several Patronis."""
-    first, *others = {each.address: _advise(each) for each in reaches}.values()
+    remedies, bound = [], []
+    for address, patroni in {each.address: each for each in endangered}.items():
+        if isinstance(patroni, Reach) and patroni.failures:
+            remedies.append(advise_on_failures(address, patroni.failures.values()))
+        elif isinstance(patroni, Unchecked) and patroni.obstacle is Obstacle.SERVER_FAILS:
+            words = Text(
+                "follow what {etcd-cluster:status} says about {address}, or wait until the key of a"
+                " Patroni that is down has expired",
+                address=address,
+            )
+            remedies.append(by_hand(Action.LOOK, words))
+        else:
+            bound.append(address)
+    if bound:
+        remedies.append(advise_on_use_proxies(bound))
+    first, *others = remedies
     for other in others:
         first = Remedy("{first}; {other}", first=first, other=other)
     return first
-
-
-def _advise_after_refusal(plan: ClusterPlan, primaries: Sequence[Reach]) -> Remedy:
-    scopes = sorted({each.scope.name for each in primaries})
-    remedy = Remedy("{advice}, and run {up} again", advice=_advise_all(primaries), up=UP)
-    accept = setting_to_accept(scopes, plan.cluster.settings.accept_demotion)
-    return remedy.with_alternatives(
-        "to accept that Patroni demotes the primary instead, set " + accept
-    )

@@ -2,10 +2,39 @@
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
+from enum import Enum, auto
 
+from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.shared.protocol.delivery import ProbeFailure
 from etcd_component.shared.protocol.endpoint import Endpoint
+from etcd_component.text.words import join_words
+
+
+@dataclass(frozen=True, slots=True)
+class Interruption:
+    """A step during which serving voters do not answer at their endpoints."""
+
+    noun: str
+    voters: tuple[str, ...]
+    is_brief: bool = False
+    """Whether the voters stay members and soon answer again, as after a restart."""
+    arriving: tuple[str, ...] = ()
+    """The voters that begin to serve at an endpoint that was not probed, before this step."""
+
+    def __str__(self) -> str:
+        """Name the step for a message, as in "the restart of etcd-1"."""
+        return f"the {self.noun} of {join_words(self.voters)}"
+
+    def concerns(self, scope: Scope, *, is_primary: bool) -> bool:
+        """Return whether a Patroni needs another voter for this step.
+
+        A brief gap harms only a primary, and not even that in a pause or in the failsafe mode. A
+        Patroni that loses its last voter for good stays cut off, so nothing excuses that.
+        """
+        if self.is_brief:
+            return is_primary and not (scope.stays_paused or scope.is_failsafe)
+        return bool(self.voters)
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,61 +48,112 @@ class Reach:
     failures: Mapping[str, ProbeFailure]
     """Why Patroni cannot connect to a voter, by the name of each voter whose probe failed."""
     unlisted: tuple[str, ...] = ()
-    """The voters that a Patroni with `use_proxies` lacks in its settings, and never learns of."""
+    """The voters that a Patroni with `use_proxies` was not started with, and never learns of."""
+    uses_proxies: bool = False
 
     def depends_on(self, voters: Collection[str]) -> bool:
-        """Return whether all voters that Patroni reaches are among `voters`.
+        """Return whether Patroni reaches no voter outside `voters`, although there is one.
 
-        Return False unless it reaches some voter, and a voter outside `voters` has failed its probe
-        or is missing from Patroni's settings.
+        That includes a Patroni that reaches no voter at all. It may still use a connection from
+        before a firewall was closed, and nothing shows to which voter.
         """
         misses_others = any(name not in voters for name in (*self.failures, *self.unlisted))
-        return bool(self.reached) and {*self.reached} <= {*voters} and misses_others
+        return {*self.reached} <= {*voters} and misses_others
+
+    def without(self, names: Collection[str]) -> "Reach":
+        """Return a copy in which these voters are neither reached nor missed."""
+        return replace(
+            self,
+            reached=tuple(name for name in self.reached if name not in names),
+            failures={name: why for name, why in self.failures.items() if name not in names},
+            unlisted=tuple(name for name in self.unlisted if name not in names),
+        )
+
+    def after_arrival(self, names: Collection[str]) -> "Reach":
+        """Return what is known once these voters serve at endpoints that were not probed."""
+        rest = self.without(names)
+        return replace(rest, unlisted=(*rest.unlisted, *names)) if self.uses_proxies else rest
+
+
+class Obstacle(Enum):
+    """Why it is unknown which voters a Patroni reaches."""
+
+    SERVER_FAILS = auto()
+    """Its server is in `hosts`, but does not answer or could not probe."""
+    START_UNKNOWN = auto()
+    """It has `use_proxies` without a real proxy, and its files have changed since its start."""
+    NOT_IN_HOSTS = auto()
+    REAL_PROXY = auto()
+
+    @property
+    def is_lasting(self) -> bool:
+        """Whether no check can ever see past it, so that it causes a warning and no refusal."""
+        return self in {Obstacle.NOT_IN_HOSTS, Obstacle.REAL_PROXY}
+
+
+@dataclass(frozen=True, slots=True)
+class Unchecked:
+    """A Patroni that has a member key, and of which it is unknown which voters it reaches."""
+
+    scope: Scope
+    member: str
+    obstacle: Obstacle
+    address: str = ""
+    error: str = ""
+
+    @property
+    def is_primary(self) -> bool:
+        """Whether it leads its scope."""
+        return self.member == self.scope.leader
 
 
 @dataclass(frozen=True, slots=True)
 class Reachability:
-    """Which voters the Patronis can reach from the servers in their clients' `hosts`.
-
-    The scopes of `etcd_accept_demotion` are left out.
-    """
+    """Which voters the Patronis can reach from the servers in their clients' `hosts`."""
 
     reaches: Sequence[Reach] = ()
-    unchecked: Sequence[Scope] = ()
-    """The scopes whose primary has no probe, because its server is silent or not in `hosts`."""
-    errors: Sequence[tuple[str, str]] = ()
-    """The address of each server that could not probe, with the reason."""
+    unchecked: Sequence[Unchecked] = ()
 
-    def depending_on(self, voters: Collection[str]) -> list[Reach]:
-        """Return the Patronis that lose etcd without these voters."""
-        return [each for each in self.reaches if each.depends_on(voters)]
+    def endangered_by(self, step: Interruption) -> list[Reach | Unchecked]:
+        """Return the Patronis for which a step is refused, because they may lose etcd by it."""
+        exposed: list[Reach | Unchecked] = [
+            *(each for each in self.reaches if each.depends_on(step.voters)),
+            *(each for each in self.unchecked if not each.obstacle.is_lasting),
+        ]
+        return [each for each in exposed if step.concerns(each.scope, is_primary=each.is_primary)]
+
+    def excluding(self, accepted: Collection[str]) -> "Reachability":
+        """Return a copy without the scopes of `etcd_accept_demotion`."""
+        return Reachability(
+            [each for each in self.reaches if not is_accepted(each.scope.prefix, accepted)],
+            [each for each in self.unchecked if not is_accepted(each.scope.prefix, accepted)],
+        )
 
     def without(self, down: Collection[str]) -> "Reachability":
         """Return a copy without the voters that are down.
 
         Such a voter is of no use to Patroni, and its failed probe is no sign of a firewall.
         """
-        reaches = [
-            replace(
-                each,
-                reached=tuple(name for name in each.reached if name not in down),
-                failures={name: why for name, why in each.failures.items() if name not in down},
-                unlisted=tuple(name for name in each.unlisted if name not in down),
-            )
-            for each in self.reaches
-        ]
-        return replace(self, reaches=reaches)
+        return replace(self, reaches=[each.without(down) for each in self.reaches])
+
+    def after_arrival(self, names: Collection[str]) -> "Reachability":
+        """Return what is known once these voters serve at endpoints that were not probed."""
+        return replace(self, reaches=[each.after_arrival(names) for each in self.reaches])
 
 
 @dataclass(frozen=True, slots=True)
 class RemovalCheck:
     """The observations that are made just before voters are removed."""
 
+    step: Interruption
+    """The removal of those leaving voters that still serve."""
     seen: Reachability
     endpoints: Mapping[str, Endpoint]
     """The status that each member's node reports of its etcd, by name.
 
     The nodes are asked only if a Patroni is at risk.
     """
+    unread: Sequence[Scope] = ()
+    """The scopes that may be in use, and whose keys could not be read."""
     doubt: str = ""
-    """Why the current primaries are not known; empty if they are."""
+    """Why the keys of `unread` could not be read."""

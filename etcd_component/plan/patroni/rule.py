@@ -17,7 +17,7 @@ from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.plan import recovery
-from etcd_component.plan.delivery import stored_logins, tokens
+from etcd_component.plan.delivery import reachability_problems, stored_logins, tokens
 from etcd_component.plan.delivery.types import Deferral
 from etcd_component.plan.engine.review_scope import advise_on_other_clusters
 from etcd_component.plan.patroni import demotions, outages, unread_keys
@@ -37,6 +37,7 @@ _SOURCES = (
     outages.objections,
     demotions.objections_to_pending_settings,
     stored_logins.objections,
+    reachability_problems.objections,
 )
 
 

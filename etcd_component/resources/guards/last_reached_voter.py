@@ -1,4 +1,4 @@
-"""The guard that removes a voter only if each PostgreSQL primary can reach a voter that stays.
+"""The guard that removes a voter only if each Patroni can reach a voter that stays.
 
 When an update replaces voters, no other check can ensure that. The checks before the update (the
 review) run before the new voters join, and the clients' files are delivered in parallel with the
@@ -114,17 +114,15 @@ async def _resolve_servers(plan: ClusterPlan, servers: Servers) -> Mapping[str, 
 def _read_scopes(context: ClusterContext, credentials: Sequence[Any] | None) -> ScopesReading:
     """Read Patroni's keys again, because the steps and the wait may have taken many minutes.
 
-    If the read fails, or a scope has no primary now, assume the primary from the start of the
-    update, so that it is still protected.
+    If a scope has no primary now, assume the primary from the start of the update, so that it is
+    still protected.
     """
     assert context.patroni
-    reading = ScopesReading(error="this update has left out the cluster's credentials")
-    if credentials and None not in credentials:
-        with scopes.ScopeReader(
-            primaries.updated_cluster(context.cluster, *credentials), {}
-        ) as reader:
-            reading = reader.read([each.permission.key for each in context.plan.delivery.clients])
     earlier = context.patroni.reading.result()
+    if not credentials or None in credentials:
+        return earlier  # `--target` or `--exclude` has left out the cluster's credentials.
+    with scopes.ScopeReader(primaries.updated_cluster(context.cluster, *credentials), {}) as reader:
+        reading = reader.read([each.permission.key for each in context.plan.delivery.clients])
     if reading.error:
         return replace(earlier, error=reading.error)
     return assume_primaries(reading, earlier)
@@ -138,7 +136,7 @@ def _check_before_deletions(removals: Sequence[_Removal]) -> Iterator[None]:
 
 
 async def _admit_or_refuse(removals: Sequence[_Removal]) -> None:
-    """Return once the voters may leave. Raises RunError if that would cut off a primary."""
+    """Return once the voters may leave. Raises RunError if that could cut off a Patroni."""
     current = run.current()
     if current.failed:  # The guard `failed_steps` prevents the deletions.
         current.state(HeldSummaries).release(deletes=False)
@@ -158,7 +156,7 @@ async def _admit_or_refuse(removals: Sequence[_Removal]) -> None:
     if refusals:
         raise display.run_error(join("\n", refusals))
     for each, check in checks:
-        for warning in reachability_problems.warn_before_removal(each.plan, each.departure, check):
+        for warning in reachability_problems.warn_of_unseen(each.plan, check.step, check.seen):
             in_terms = partial(render, terms=each.plan.cluster.terms)
             display.show(warning.as_message().map_texts(in_terms))
 
@@ -172,5 +170,5 @@ def _find_refusals(checks: Sequence[tuple[_Removal, RemovalCheck]]) -> list[str]
     return [
         render(str(problem), each.plan.cluster.terms)
         for each, check in checks
-        if (problem := reachability_problems.refuse_removal(each.plan, each.departure, check))
+        if (problem := reachability_problems.refuse_removal(each.plan, check))
     ]

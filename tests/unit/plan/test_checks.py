@@ -28,7 +28,6 @@ PROBLEM, LIST = f"{PlanProblem.__module__}.PlanProblem", f"{run_stages.__module_
 NOT_LISTED = {
     "root_password.unchanged_warning": "compares generated passwords, which only an output has",
     "reachability_problems.refuse_removal": "needs the servers' probes after the joins",
-    "reachability_problems.warn_before_removal": "needs the servers' probes after the joins",
     "reachability_problems.warn_of_new_voters": "needs the servers' probes after the joins",
 }
 MAY_RAISE = {

@@ -183,6 +183,18 @@ def test_with_proxies_only_the_proxies_count(well, reached, closed, keys):
     assert found(report(with_hosted_client(off(well, 1, 2, 3)), answer)) == ""
 
 
+@pytest.mark.parametrize(("count", "keys"), [(1, "server-unreachable"), (2, "-server-unreachable")])
+def test_use_proxies_with_members_names_the_hidden_voters_and_no_proxy(well, count, keys):
+    answer = probed(well, ())
+    former = (ProbeFailure("10.10.10.99:2379", TIMEOUT),)
+    probe = Probe(answer.probes[0].reached[:count], former, uses_proxies=True)
+    result = report(with_hosted_client(well), replace(answer, probes=(probe,)))
+    assert found(result) == keys
+    (finding,) = result.clients.findings
+    assert "etcd-3 (hidden by `use_proxies`)" in finding.problem
+    assert "delete any `use_proxies`" in finding.remedy
+
+
 def test_the_programs_and_clients_of_one_server_share_the_words(well):
     answer = probed(well, (2, 3))
     answer = replace(answer, probes=(*answer.probes, replace(answer.probes[0], member="other")))

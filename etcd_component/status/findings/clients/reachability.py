@@ -4,7 +4,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 from etcd_component.advice.remedy import Remedy
-from etcd_component.plan.delivery.reachability_problems import advise_on_failures, describe_failures
+from etcd_component.plan.delivery.reachability import has_real_proxy
+from etcd_component.plan.delivery.reachability_problems import (
+    advise_on_failures,
+    advise_on_use_proxies,
+    describe_failures,
+)
 from etcd_component.plan.delivery.verification import ServerObstacle
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
 from etcd_component.shared.protocol.delivery import Probe, ProbeFailure
@@ -38,14 +43,16 @@ class _Reach:
     """The names of the voters or proxies that the server can use."""
     failures: Mapping[str, ProbeFailure]
     """The voters or proxies that the server cannot use, by name."""
-    uses_proxies: bool
+    has_real_proxy: bool
+    unlisted: Sequence[str]
+    """The voters that `use_proxies` hides from a Patroni that was started with other members."""
 
 
 def reachability_findings(
     row: ServerRow, _obstacles: Sequence[ServerObstacle], view: ClientsView
 ) -> Iterator[StatusFinding]:
     """Report the endpoints that a server cannot reach, once for all programs that share them."""
-    reaches = (each for each in _judge_probes(row, view) if each.failures)
+    reaches = (each for each in _judge_probes(row, view) if each.failures or each.unlisted)
     findings = (_describe(row, each) for each in reaches)
     yield from {each.problem: each for each in findings}.values()
 
@@ -89,18 +96,22 @@ def _judge_probe(probe: Probe, serving_voters: Mapping[str, str]) -> _Reach:
     Members that do not serve are left out, because their silence is no sign of a firewall.
     """
     failures = {each.endpoint: each for each in probe.failures}
-    names = serving_voters
-    if probe.uses_proxies:
-        names = {each: f"the proxy {each}" for each in (*probe.reached, *failures)}
+    names, tried = serving_voters, (*probe.reached, *failures)
+    if is_proxied := has_real_proxy(probe, serving_voters):
+        names = {each: f"the proxy {each}" for each in tried}
     return _Reach(
         [name for endpoint, name in names.items() if endpoint in probe.reached],
         {name: failures[endpoint] for endpoint, name in names.items() if endpoint in failures},
-        probe.uses_proxies,
+        is_proxied,
+        [name for endpoint, name in names.items() if probe.uses_proxies and endpoint not in tried],
     )
 
 
 def _describe(row: ServerRow, reach: _Reach) -> StatusFinding:
-    missed = describe_failures(reach.failures)
+    parts = [describe_failures(reach.failures)] if reach.failures else []
+    if reach.unlisted:
+        parts.append(f"{join_words(reach.unlisted)} (hidden by `use_proxies`)")
+    missed = " or ".join(parts)
     is_note = len(reach.reached) >= _ENOUGH
     if is_note:
         consequence = f"but reaches {join_words(reach.reached)}"
@@ -108,9 +119,11 @@ def _describe(row: ServerRow, reach: _Reach) -> StatusFinding:
         consequence = f"so it loses etcd if {reach.reached[0]} stops"
     else:
         consequence = "so it is cut off from etcd"
-    remedy = advise_on_failures(
-        row.address, reach.failures.values(), are_proxies=reach.uses_proxies
-    )
+    if reach.failures:
+        failures = reach.failures.values()
+        remedy = advise_on_failures(row.address, failures, are_proxies=reach.has_real_proxy)
+    else:
+        remedy = advise_on_use_proxies([row.address])
     return StatusFinding(
         UNREACHABLE if reach.reached else CUT_OFF,
         f"{row.address} cannot reach {missed}, {consequence}",

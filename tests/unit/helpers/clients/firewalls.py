@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from etcd_component.shared.protocol.delivery import Probe, ProbeFailure
+from etcd_component.shared.protocol.delivery import Probe, ProbeFailure, StoredLogin
 from tests.unit.helpers.clients.simulated_servers import PREFIX, PRIMARY, REPLICA, World
 from tests.unit.helpers.program.recording import cluster
 
@@ -16,15 +16,26 @@ class FirewalledWorld(World):
     def __init__(self):
         super().__init__()
         self.closed, self.leader, self.probed = {PRIMARY: set(), REPLICA: set()}, PRIMARY, []
-        self.edit_probe = lambda probe: probe
+        self.edit_probe, self.is_failsafe, self.expired = lambda probe: probe, False, set()
 
     def read(self):
         (scope,) = super().read().scopes
         # A server that does not answer over SSH keeps its key.
-        return replace(
-            super().read(),
-            scopes=(replace(scope, servers=World().read().scopes[0].servers, leader=self.leader),),
+        servers = tuple(
+            replace(each, is_paused=self.is_paused)
+            for each in World().read().scopes[0].servers
+            if each.name not in self.expired
         )
+        scope = replace(scope, servers=servers, leader=self.leader, is_failsafe=self.is_failsafe)
+        return replace(super().read(), scopes=(scope,))
+
+    def start_with_use_proxies(self, *numbers, **fields):
+        """Bind each Patroni to the endpoints of these members."""
+        own = tuple(ENDPOINTS[seq] for seq in numbers)
+        self.edit_probe = lambda probe: Probe(own, (), probe.member, uses_proxies=True, **fields)
+
+    def start_behind_proxy(self):
+        self.edit_probe = lambda probe: Probe(("proxy:2379",), (), probe.member, uses_proxies=True)
 
     def _serve(self, address, request):
         report = super()._serve(address, request)
@@ -37,4 +48,5 @@ class FirewalledWorld(World):
             tuple(ProbeFailure(e, TIMEOUT) for e in request.probed_endpoints if e in closed),
             f"{PREFIX}members/{address}",
         )
-        return replace(report, probes=(self.edit_probe(probe),))
+        logins = (StoredLogin(probe.member, is_loaded=True),) if request.members else ()
+        return replace(report, probes=(self.edit_probe(probe),), stored_logins=logins)

@@ -1,4 +1,4 @@
-"""A review says when an edit affects the only voter that a primary reaches."""
+"""A review refuses a step that would take the last voter away from a Patroni."""
 
 from contextlib import nullcontext
 from dataclasses import replace
@@ -6,52 +6,87 @@ from types import SimpleNamespace
 
 import pytest
 
+from etcd_component.model import Delivery
+from etcd_component.observe.clients import scopes, voters
 from etcd_component.observe.clients import stored_logins as observer
+from etcd_component.plan import recovery
 from etcd_component.plan.checks import CheckStage, run_stages
+from etcd_component.plan.delivery import reachability_problems
 from etcd_component.plan.delivery.reachability import find_guarded_removal
 from etcd_component.plan.delivery.tokens import stopping_voters
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.types import UnfinishedDestroy
+from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation
+from etcd_component.resources.review.login_correction import correct_logins
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.protocol.delivery import Probe, ProbeFailure, StoredLogin
 from etcd_component.state.records.pki import CertificateRecord
 from etcd_component.state.records.stack import ResourceRecord
 from etcd_component.status.collect import nodes
 from tests.unit.helpers.clients.firewalls import ENDPOINTS, TIMEOUT, FirewalledWorld
-from tests.unit.helpers.clients.simulated_servers import PRIMARY, REPLICA
+from tests.unit.helpers.clients.simulated_servers import MAIN, PRIMARY, REPLICA
 from tests.unit.helpers.codes import Code
-from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import node
-from tests.unit.resources.delivery.logins import CLIENT, RESTART, edit, model, state, with_plan
+from tests.unit.resources.delivery.logins import (
+    CLIENT,
+    QUOTA,
+    RESTART,
+    adopting,
+    edit,
+    half_done,
+    model,
+    state,
+    with_plan,
+    with_previous,
+)
 
-REMOVAL, STOPS = "removal-may-cut-off-primary", "only-reached-voter-stops"
-REPLACEMENT, UNCHECKED = "replacement-cuts-off-primary", "reachability-unchecked"
+REFUSED, LATE = "step-cuts-off-patroni", "removal-may-cut-off-patroni"
+UNCHECKED, DEFERS = "reachability-unchecked", "update-deferred"
 REPLACE_THIRD = {"replaced": ("**::etcd-3-member",)}
 
 
 @pytest.fixture
 def world(monkeypatch):
     made = FirewalledWorld()
-    made.closed[PRIMARY], made.down = {1, 2}, set()
+    made.closed[PRIMARY], made.down, made.alarms = {1, 2}, set(), ()
+
+    def status(name):
+        if name in made.down:
+            return ObservedMember(error="its port is closed")
+        return ObservedMember(error="", reached=True, healthy=True)
 
     def reader(asked, _):
-        serves = asked.members[0].name not in made.down
-        return nullcontext(SimpleNamespace(can_log_in=lambda: serves, accepts=lambda *_: True))
+        found = {each.name: status(each.name) for each in asked.members}
+        return nullcontext(
+            SimpleNamespace(query_voters=lambda: (found, ()), accepts=lambda *_: True)
+        )
 
-    monkeypatch.setattr(observer, "visit", made.visit)
+    def read_view(*_, **__):
+        return PatroniView(made.read(), alarms=made.alarms, down=frozenset(made.down))
+
+    monkeypatch.setattr(observer, "visit", lambda login, asked, *_: made.visit(login, asked))
     # The mocks export no private keys.
     monkeypatch.setattr(CertificateRecord, "identity", property(lambda own: (own.pem, own.pem)))
-    monkeypatch.setattr(observer, "ScopeReader", reader)
-    monkeypatch.setattr(observer.scopes, "read_view", lambda *_, **__: PatroniView(made.read()))
+    for module in (observer, voters):
+        monkeypatch.setattr(module, "ScopeReader", reader)
+    monkeypatch.setattr(scopes, "read_view", read_view)
     monkeypatch.setattr(nodes, "inspect", lambda *_, **__: "no answer")
+    for name in ("progress", "summary"):
+        monkeypatch.setattr(display, name, print)
     return made
 
 
+def observe(stack, **run):
+    return observation.try_patroni_logins(in_run(stack, **{"is_preview": True, **run}))
+
+
 def review(stack, **run):
-    """Return the refusals and warnings that concern the firewall."""
-    stack = observation.try_patroni_logins(in_run(stack, **{"is_preview": True, **run}))
-    stack = run_stages(stack, CheckStage.STORED_LOGINS, CheckStage.ADVICE)
-    codes = {REMOVAL, STOPS, REPLACEMENT, UNCHECKED}
+    """Return the refusals and warnings that concern reachability."""
+    stack = run_stages(observe(stack, **run), CheckStage.STORED_LOGINS, CheckStage.ADVICE)
+    codes = {REFUSED, LATE, UNCHECKED, DEFERS}
     return [each for each in (*stack.refusals, *stack.warnings) if each.code in codes]
 
 
@@ -68,21 +103,23 @@ def with_third_member(**settings):
     return replace(stack, previous=replace(stack.previous, resources=(member,)))
 
 
-def test_a_preview_warns_of_a_removal_that_will_fail(world):
-    (warning,) = review(of_members(1, 2))
-    assert warning.is_warning
-    assert str(warning) == (
-        "cluster etcd: the update will fail before it removes etcd-3, because the primary of main"
-        f" on {PRIMARY} reaches only etcd-3, and not etcd-1 and etcd-2 ({TIMEOUT}); open"
-        f" {ENDPOINTS[1]} and {ENDPOINTS[2]} for {PRIMARY} in each firewall between them"
+@pytest.mark.parametrize("is_preview", [False, True])
+def test_the_removal_of_the_last_reached_voter_is_refused_before_any_step(world, is_preview):
+    (refusal,) = review(of_members(1, 2), is_preview=is_preview)
+    assert not refusal.is_warning
+    assert str(refusal) == (
+        "cluster etcd: the removal of etcd-3 could cut Patroni off from etcd, because the primary"
+        f" of main on {PRIMARY} reaches only etcd-3, and not etcd-1 and etcd-2 ({TIMEOUT}); first"
+        f" open {ENDPOINTS[1]} and {ENDPOINTS[2]} for {PRIMARY} in each firewall between"
+        ' them.\n  To accept the demotion, set etcd_accept_demotion: ["main"]'
     )
     assert sorted(world.visits) == [PRIMARY, REPLICA]  # Those that try the logins.
 
 
 def test_a_replacement_is_not_refused_before_its_join(world):
     (warning,) = review(of_members(1, 2, 4))
-    assert warning.is_warning
-    assert "unless the primary can reach etcd-4 by then" in str(warning)
+    assert (warning.code, warning.is_warning) == (LATE, True)
+    assert "unless Patroni can reach etcd-4 by then" in str(warning)
     assert not review(of_members(1, 2, 4), is_preview=False)
 
 
@@ -92,36 +129,81 @@ def test_a_replacement_of_all_members_shows_no_firewall_yet(world):
 
 
 EDITS = {
-    "removal": (lambda **more: of_members(1, 2, **more), {}, Code(REMOVAL)),
-    "restart": (lambda **more: edit(**RESTART, **more), {}, Code(STOPS, change="restart")),
-    "new address": (
-        lambda **more: edit(last={"node": node("10.10.10.99")}, **more),
-        {},
-        Code(STOPS, change="new address"),
-    ),
-    "--replace": (with_third_member, REPLACE_THIRD, Code(REPLACEMENT)),
+    "removal": (lambda **more: of_members(1, 2, **more), {}),
+    "restart": (lambda **more: edit(**RESTART, **more), {}),
+    "change of the endpoint": (lambda **more: edit(last={"node": node("10.10.10.99")}, **more), {}),
+    "replacement": (with_third_member, REPLACE_THIRD),
 }
+each_edit = pytest.mark.parametrize("name", EDITS)
 
 
-@pytest.mark.parametrize("name", EDITS)
-def test_only_the_last_voter_of_a_primary_counts(world, name):
-    make, run, expected = EDITS[name]
-    assert review(make(), **run) == [expected]
-    assert not review(make(accept_demotion=("main",)), **run)
+def judged(name, **settings):
+    make, run = EDITS[name]
+    return review(make(**settings), **run)
+
+
+def refusal_of(name):
+    return [Code(REFUSED, step=f"the {name} of etcd-3")]
+
+
+def refusal_unless_restart(name):
+    return [] if name == "restart" else refusal_of(name)
+
+
+@each_edit
+def test_a_primary_needs_another_voter_throughout(world, name):
+    assert judged(name) == refusal_of(name)
+    assert not judged(name)[0].is_warning
+    assert judged(name, accept_demotion=("main",))[0].is_warning
+    world.closed[PRIMARY] = {1}
+    assert not judged(name)
+
+
+@each_edit
+def test_a_replica_needs_a_voter_afterwards(world, name):
     world.leader = REPLICA
-    assert not review(make(), **run)
-    world.leader, world.closed[PRIMARY] = PRIMARY, {1}
-    assert not review(make(), **run)
+    assert judged(name) == refusal_unless_restart(name)
+
+
+@each_edit
+@pytest.mark.parametrize("excuse", ["is_paused", "is_failsafe"])
+def test_a_pause_or_the_failsafe_mode_excuses_only_a_restart(world, name, excuse):
+    advice = str(*judged(name))
+    assert ("patronictl pause" in advice) == ("failsafe_mode" in advice) == (name == "restart")
+    setattr(world, excuse, True)
+    assert judged(name) == refusal_unless_restart(name)
+
+
+def test_no_pause_is_advised_under_an_alarm(world):
+    world.alarms = {"CORRUPT"}
+    advice = str(*judged("restart"))
+    assert "patronictl" not in advice
+    assert "cannot be paused while etcd takes no writes" in advice
+
+
+@pytest.mark.parametrize(("alarms", "expected"), [({"NOSPACE"}, []), ((), refusal_of("restart"))])
+def test_a_higher_quota_is_exempt_only_under_the_alarm(world, alarms, expected):
+    world.alarms = alarms
+    assert review(edit(**QUOTA)) == expected
+
+
+def test_a_removal_beside_the_cure_for_an_alarm_is_not_exempt(world):
+    world.alarms = {"NOSPACE"}
+    assert review(of_members(1, 2, **QUOTA)) == refusal_of("removal")
+
+
+def test_a_patroni_that_reaches_no_voter_may_live_on_any_of_them(world):
+    world.closed[PRIMARY] = {1, 2, 3}
+    assert "reaches no voter, not etcd-1, etcd-2 and etcd-3" in str(*judged("restart"))
 
 
 def test_a_change_of_another_voter_is_harmless(world):
     world.closed[PRIMARY] = {2, 3}
-    for make, run, _ in (EDITS[name] for name in ("removal", "new address", "--replace")):
-        assert not review(make(), **run)
+    assert not any(map(judged, EDITS.keys() - {"restart"}))
 
 
 def test_a_new_address_that_this_run_leaves_out_is_harmless(world):
-    stack = EDITS["new address"][0](**RESTART)
+    stack = EDITS["change of the endpoint"][0](**RESTART)
     assert not review(stack, targets=("**::etcd-1-*",))
 
 
@@ -131,7 +213,7 @@ def with_third_plan(stack, **fields):
 
 
 def test_the_restart_of_one_voter_is_not_called_a_new_address(world):
-    assert review(with_third_plan(edit(), restarts=True)) == [Code(STOPS, change="restart")]
+    assert review(with_third_plan(edit(), restarts=True)) == refusal_of("restart")
 
 
 def test_a_voter_stops_also_without_new_files():
@@ -141,7 +223,9 @@ def test_a_voter_stops_also_without_new_files():
     assert stopping(edit()) == []
     assert stopping(with_third_plan(edit(), repeats_rollout=True)) == ["etcd-3"]
     assert stopping(in_run(with_third_member(), **REPLACE_THIRD)) == ["etcd-3"]
-    assert "etcd-3" in stopping(with_third_plan(EDITS["new address"][0](), restarts=False))
+    assert "etcd-3" in stopping(
+        with_third_plan(EDITS["change of the endpoint"][0](), restarts=False)
+    )
 
 
 def test_a_voter_that_is_down_is_not_taken_for_a_firewall(world):
@@ -149,26 +233,143 @@ def test_a_voter_that_is_down_is_not_taken_for_a_firewall(world):
     assert "and not etcd-2 (" in str(*review(edit(**RESTART)))
 
 
-def test_a_pause_makes_a_restart_harmless(world):
-    world.is_paused = True
-    read = world.read
-    paused = replace(read().scopes[0], servers=(replace(read().scopes[0].leading, is_paused=True),))
-    world.read = lambda: replace(read(), scopes=(paused,))
-    assert not review(edit(**RESTART))
-    assert review(of_members(1, 2)) == [Code(REMOVAL)]
+def test_the_removal_of_a_voter_that_is_down_is_a_recovery(world):
+    world.down = {"etcd-3"}
+    assert not judged("removal")
 
 
-def test_an_update_refuses_to_replace_that_voter(world):
-    (refusal,) = review(with_third_member(), is_preview=False, **REPLACE_THIRD)
-    assert not refusal.is_warning
+def test_a_restart_beside_a_repair_is_refused_and_the_repair_alone_passes(world):
+    world.down, world.closed[PRIMARY] = {"etcd-3"}, {2}
+    (refusal,) = review(edit(last={"repair": 1}, **RESTART))
+    assert refusal == Code(REFUSED, step="the restart of etcd-1")
+    assert "To deal with etcd-3 first" in str(refusal)
+    assert not review(edit(last={"repair": 1}))
 
 
-@pytest.mark.parametrize("name", ["removal", "--replace"])
-def test_a_silent_primary_causes_only_a_warning(world, name):
-    make, run, _ = EDITS[name]
-    world.machines[PRIMARY].is_down = True
-    (warning,) = review(make(), **run)
+def test_the_repair_of_a_voter_that_serves_is_no_recovery(world):
+    assert review(edit(last={"repair": 1})) == refusal_of("restart")
+
+
+def test_a_silent_server_is_named_once_by_the_check_of_its_login(world):
+    world.closed[PRIMARY], world.machines[PRIMARY].is_down = set(), True
+    stack = run_stages(observe(of_members(1, 2)), CheckStage.STORED_LOGINS)
+    assert [*stack.refusals] == [Code("stored-login-silent")]
+
+
+def restore(survivor=""):
+    return SimpleNamespace(wanted=SimpleNamespace(survivor=survivor, done_on=()))
+
+
+def test_beside_the_restore_of_a_writable_cluster_only_a_removal_counts(world):
+    def objections(stack):
+        stack = with_plan(observe(stack), restore=restore(), departures=())
+        (plan,) = stack.clusters
+        found = reachability_problems.objections(stack, plan, recovery.classify(stack, plan))
+        return [each.text for each in found]
+
+    assert not objections(edit(**RESTART))
+    assert objections(of_members(1, 2, 4)) == refusal_of("removal")
+
+
+def test_an_adoption_restarts_voters_too(world):
+    stack = adopting()
+    stack = having_seen(
+        with_previous(stack, instances={}), patroni={"etcd": PatroniView(world.read())}
+    )
+    assert review(stack) == refusal_of("restart")
+
+
+def test_a_half_done_restart_holds_up_no_repair(world):
+    world.down, world.closed[PRIMARY] = {"etcd-3"}, {2}
+    stack = half_done(edit(last={"repair": 1}, **RESTART))
+    (warning,) = review(stack)
+    assert (warning.code, warning.is_warning) == (DEFERS, True)
+    deferral = correct_logins(observe(stack, is_preview=False)).clusters[0].deferral
+    assert (deferral.serving, deferral.problem) == ({"etcd-1", "etcd-2"}, Code(DEFERS))
+    assert review(stack, saved_plan=True) == [Code(REFUSED)]
+
+
+def without_probe(world, address):
+    """Let a server answer with an error, and so without a probe."""
+    serve = world._serve
+
+    def fail(asked, request):
+        report = serve(asked, request)
+        return (
+            replace(report, probes=(), programs=(), error="no room") if asked == address else report
+        )
+
+    world.closed[PRIMARY], world._serve = set(), fail
+
+
+@each_edit
+@pytest.mark.parametrize("address", [PRIMARY, REPLICA])
+def test_a_server_that_cannot_probe_blocks_while_its_member_has_a_key(world, name, address):
+    without_probe(world, address)
+    is_harmless = (name, address) == ("restart", REPLICA)
+    assert judged(name) == ([] if is_harmless else [Code(REFUSED)])
+    assert is_harmless or f"{address} could not be asked" in str(*judged(name))
+    assert all(each.is_warning for each in judged(name, accept_demotion=("main",)))
+    world.expired, world.leader = {address}, ""
+    assert not judged(name)
+
+
+@each_edit
+def test_a_real_proxy_causes_only_a_warning(world, name):
+    world.start_behind_proxy()
+    found = judged(name)
+    assert found == ([] if name == "restart" else [Code(UNCHECKED)])
+    assert all(each.is_warning and "connects through a proxy" in str(each) for each in found)
+
+
+def test_a_server_outside_hosts_causes_only_a_warning(world):
+    client = replace(CLIENT, delivery=Delivery(MAIN.delivery.servers[1:]))
+    (warning,) = judged("removal", clients=(client,))
     assert (warning.code, warning.is_warning) == (UNCHECKED, True)
+
+
+@pytest.mark.parametrize(("staying", "is_refused"), [((4,), True), ((3, 4), False)])
+def test_no_new_voter_saves_a_patroni_with_use_proxies(world, staying, is_refused):
+    world.start_with_use_proxies(1, 2, 3)
+    found = review(of_members(*staying))
+    assert found == [Code(REFUSED)] * is_refused
+    assert all("`use_proxies` hides etcd-4 from it" in str(each) for each in found)
+
+
+def test_a_voter_with_a_new_address_does_not_cover_a_restart_under_use_proxies(world):
+    world.start_with_use_proxies(2, 3)
+    assert not judged("restart")
+    assert not judged("change of the endpoint")
+    assert judged("change of the endpoint", **RESTART) == [
+        Code(REFUSED, step="the restart of etcd-2")
+    ]
+
+
+@each_edit
+def test_use_proxies_with_unknown_endpoints_is_refused(world, name):
+    world.start_with_use_proxies(1, 2, 3, is_assumed=True)
+    (refusal, *_) = judged(name)
+    assert (refusal.code, refusal.is_warning) == (REFUSED, False)
+    assert "its files have changed since; first delete any `use_proxies`" in str(refusal)
+
+
+def test_a_server_with_wrong_files_is_judged_after_their_correction(world):
+    failures = tuple(ProbeFailure(ENDPOINTS[seq], "not trusted", True) for seq in (1, 2, 3))
+    machine, serve = world.machines[PRIMARY], world._serve
+    machine.stored = machine.loaded = ("main", "outdated")
+
+    def serve_wrong_files(address, request):
+        report = serve(address, request)
+        if address != PRIMARY or machine.loaded == ("main", "old") or not report.probes:
+            return report
+        login = StoredLogin(report.probes[0].member, False, "not trusted", is_rejected=True)
+        return replace(report, probes=(Probe((), failures, login.member),), stored_logins=(login,))
+
+    world._serve = serve_wrong_files
+    stack = observe(edit(**RESTART), is_preview=False)
+    assert not run_stages(stack, CheckStage.STORED_LOGINS).refusals
+    refusals = run_stages(correct_logins(stack), CheckStage.CORRECTED_LOGINS).refusals
+    assert [*refusals] == refusal_of("restart")
 
 
 @pytest.mark.parametrize("is_preview", [False, True])
@@ -184,6 +385,6 @@ def test_only_a_plain_removal_beside_a_patroni_with_hosts_is_guarded():
     assert is_guarded(removal)
     assert not is_guarded(edit(last={"lost": True}))
     assert not is_guarded(of_members(1, 2, clients=(replace(CLIENT, delivery=None),)))
-    assert not is_guarded(with_plan(removal, restore=object()))
+    assert not is_guarded(with_plan(removal, restore=restore(survivor="etcd-1")))
     assert not is_guarded(with_plan(removal, unfinished_destroy=UnfinishedDestroy((), ())))
     assert not is_guarded(in_run(removal, is_update=False))

@@ -6,7 +6,14 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.plan.delivery import reachability, reachability_problems
-from etcd_component.plan.delivery.reachability_types import Reach, Reachability, RemovalCheck
+from etcd_component.plan.delivery.reachability_types import (
+    Obstacle,
+    Reach,
+    Reachability,
+    RemovalCheck,
+    Unchecked,
+)
+from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.types import Departure, DepartureKind
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import (
@@ -18,7 +25,6 @@ from etcd_component.shared.protocol.delivery import (
 from etcd_component.shared.protocol.endpoint import Endpoint
 from tests.unit.helpers.clients.firewalls import ENDPOINTS, TIMEOUT
 from tests.unit.helpers.clients.simulated_servers import PREFIX, PRIMARY, REPLICA
-from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.resources.delivery.logins import edit, learner_state, model, state
 
@@ -52,12 +58,15 @@ def report(*probes, **fields):
 def reach(reached, failed=(), unlisted=()):
     names, unlisted = (tuple(f"etcd-{seq}" for seq in each) for each in (reached, unlisted))
     failures = {f"etcd-{seq}": failure(seq) for seq in failed}
-    return Reach(SCOPE, True, PRIMARY, names, failures, unlisted)
+    return Reach(SCOPE, True, PRIMARY, names, failures, unlisted, bool(unlisted))
 
 
-def judge(reports):
-    (plan,) = edit().clusters
-    return reachability.judge(plan, ScopesReading((SCOPE,)), {"main": reports}, VOTERS)
+def judge(reports, scope=SCOPE, **others):
+    clients = {"main": PREFIX} | {name: f"/pg/{name}/" for name in others}
+    view = LoginsView(
+        ScopesReading((scope,)), reports={"main": reports, **others}, prefixes=clients
+    )
+    return reachability.judge(view, VOTERS)
 
 
 def test_only_voters_with_a_recorded_url_are_probed():
@@ -102,7 +111,7 @@ def test_a_primary_whose_keys_have_expired_is_taken_from_the_earlier_reading():
     ("tried", "expected"),
     [
         (probe([1], [2], uses_proxies=True), reach([1], [2], unlisted=[3])),
-        (probe([], [2], uses_proxies=True), reach([], [2])),
+        (probe([], [2], uses_proxies=True), reach([], [2], unlisted=[1, 3])),
         (probe([1], [2]), reach([1], [2])),
     ],
 )
@@ -110,14 +119,37 @@ def test_only_use_proxies_hides_the_voters_that_were_not_tried(tried, expected):
     assert judge({PRIMARY: report(tried)}).reaches == [expected]
 
 
-def test_only_a_server_that_could_not_probe_is_an_error():
-    silent, unused, refusing = PRIMARY, REPLICA, "10.10.20.12"
-    reports = {
-        silent: report(error="no answer"),
-        unused: report(),
-        refusing: report(probe([1]), error="the files were not changed"),
-    }
-    assert judge(reports).errors == [(silent, "no answer")]
+@pytest.mark.parametrize(
+    ("failing", "blamed"),
+    [
+        pytest.param([PRIMARY, "other"], [PRIMARY], id="the server that it advertises"),
+        pytest.param(["other"], ["other"], id="a server that no member advertises"),
+        pytest.param([REPLICA], [], id="the server of another member"),
+    ],
+)
+def test_a_missing_probe_is_blamed_on_each_failing_server_that_may_run_patroni(failing, blamed):
+    scope = replace(SCOPE, servers=(LEADER, Server("db-2", hosts=(REPLICA,))))
+    refusing = report(probe([1]), error="nothing was written", programs=(ClientProgram(),))
+    reports = {"unused": report(), "refusing": refusing}
+    reports |= {address: report(error="no answer") for address in failing}
+    seen = judge(reports, scope, second={"elsewhere": report(error="no answer")})
+    found = [(each.obstacle, each.address) for each in seen.unchecked if each.is_primary]
+    expected = [(Obstacle.SERVER_FAILS, address) for address in blamed]
+    assert found == (expected or [(Obstacle.NOT_IN_HOSTS, "")])
+
+
+@pytest.mark.parametrize(
+    ("tried", "is_real"),
+    [
+        pytest.param(probe([4], uses_proxies=True), True, id="a proxy"),
+        pytest.param(probe([], [4], uses_proxies=True), True, id="a proxy that is down"),
+        pytest.param(probe([1, 4], uses_proxies=True), True, id="a proxy beside a member"),
+        pytest.param(probe([1], [4], uses_proxies=True), False, id="a former member"),
+        pytest.param(probe([4]), False, id="no `use_proxies`"),
+    ],
+)
+def test_a_real_proxy_is_told_from_members(tried, is_real):
+    assert reachability.has_real_proxy(tried, VOTERS.values()) is is_real
 
 
 @pytest.mark.parametrize(("is_running", "address"), [(True, REPLICA), (False, PRIMARY)])
@@ -135,7 +167,10 @@ def test_patronis_own_probe_counts_before_that_of_another_program():
 
 def test_the_proxies_of_another_patroni_say_nothing_about_this_one():
     seen = judge({PRIMARY: report(probe([1], member="another", uses_proxies=True))})
-    assert (seen.reaches, seen.unchecked) == ([], [SCOPE])
+    assert (seen.reaches, seen.unchecked) == (
+        [],
+        [Unchecked(SCOPE, LEADER.name, Obstacle.NOT_IN_HOSTS)],
+    )
 
 
 def test_a_voter_that_is_down_is_neither_reached_nor_missed():
@@ -147,6 +182,7 @@ def test_a_voter_that_is_down_is_neither_reached_nor_missed():
     ("seen", "serving", "waits"),
     [
         pytest.param(reach([2, 3], [1]), VOTERS, True, id="only the young voter stays"),
+        pytest.param(reach([2, 3], [1], [4]), VOTERS, False, id="it would never learn"),
         pytest.param(reach([2, 3]), VOTERS, False, id="no firewall"),
         pytest.param(reach([2], [1, 3]), VOTERS, False, id="it does not use the one that goes"),
         pytest.param(reach([2, 3], [1]), ["etcd-1", "etcd-2"], False, id="that one is down"),
@@ -154,21 +190,8 @@ def test_a_voter_that_is_down_is_neither_reached_nor_missed():
 )
 def test_a_removal_waits_until_patroni_knows_a_voter_that_it_reaches(seen, serving, waits):
     endpoints = {"etcd-1": Endpoint(1000, serving=tuple(serving)), "etcd-2": Endpoint(10)}
-    check = RemovalCheck(Reachability([seen]), endpoints)
+    check = RemovalCheck(reachability.removal_step(REMOVAL, ()), Reachability([seen]), endpoints)
     assert (reachability.compute_wait_for_reached_voter(REMOVAL, check) is not None) is waits
-
-
-@pytest.mark.parametrize(
-    ("seen", "expected"),
-    [
-        (reach([], [1, 2, 3]), [Code("primary-reaches-no-voter")]),
-        (reach([1], [2, 3]), []),
-        (reach([]), []),
-    ],
-)
-def test_a_removal_warns_of_a_primary_that_has_failed_to_reach_any_voter(seen, expected):
-    (plan,), check = edit().clusters, RemovalCheck(Reachability([seen]), {})
-    assert [*reachability_problems.warn_before_removal(plan, REMOVAL, check)] == expected
 
 
 def test_only_the_server_that_misses_the_new_voter_gets_a_warning():

@@ -1,4 +1,4 @@
-"""An update removes a voter only if the server of each primary reaches one that stays."""
+"""An update removes a voter only if the server of each Patroni reaches one that stays."""
 
 from concurrent.futures import Future
 from contextlib import ExitStack, nullcontext
@@ -19,7 +19,7 @@ from etcd_component.resources.messages import display, primaries
 from etcd_component.resources.review.observation import prepare_removal_check
 from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
 from etcd_component.shared.patroni.scope import ScopesReading
-from etcd_component.shared.protocol.delivery import LOOK, WRITE, Probe
+from etcd_component.shared.protocol.delivery import LOOK, WRITE
 from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.shared.protocol.result import Result
 from etcd_component.state.last_update import parse
@@ -130,8 +130,8 @@ def test_a_replacement_fails_if_the_primary_reaches_only_the_old_member(update):
         f"cluster etcd: etcd-1 was not removed, and nothing was deleted, because the primary of"
         f" main on {PRIMARY} reaches only etcd-1, and not etcd-2, etcd-3 and etcd-4 ({TIMEOUT});"
         f" open {ENDPOINTS[2]}, {ENDPOINTS[3]} and {ENDPOINTS[4]} for {PRIMARY} in each firewall"
-        " between them, and run `pulumi up` again; to accept that Patroni demotes the primary"
-        ' instead, set etcd_accept_demotion: ["main"]'
+        " between them, and run `pulumi up` again; to accept that Patroni loses etcd instead,"
+        ' set etcd_accept_demotion: ["main"]'
     )
     assert update.summary == JOINED
 
@@ -141,7 +141,7 @@ def test_a_replacement_fails_if_the_primary_reaches_only_the_old_member(update):
     [
         ({2, 3}, (2, 3), True),
         ({3}, (2, 3), False),
-        ({1, 2, 3}, (2, 3), False),  # It is cut off already.
+        ({1, 2, 3}, (2, 3), True),  # It may still use an earlier connection to etcd-1.
         ({3}, (3,), True),
         ({2, 3}, (3,), True),
         ({2, 3}, (1, 3), False),
@@ -172,31 +172,31 @@ def test_neither_a_pause_nor_the_acceptance_of_another_scope_waives_it(update):
     assert update.to(members(2, 3, accept_demotion=("other",)))
 
 
-@pytest.mark.parametrize(("behind", "is_refused"), [(REPLICA, True), (PRIMARY, False)])
-def test_the_primary_is_read_again_after_the_steps(update, behind, is_refused):
+@pytest.mark.parametrize(("behind", "role"), [(REPLICA, "primary"), (PRIMARY, "replica")])
+def test_each_patroni_keeps_its_last_voter_in_its_role_after_the_steps(update, behind, role):
     update.closed[behind] = {2, 3}
     error = update.to(members(2, 3), after_steps=lambda: setattr(update, "leader", REPLICA))
-    assert bool(error) == is_refused
-    assert (f"replica of main on {behind}" in update.warning("removal-cuts-off-replica")) == (
-        not is_refused
-    )
+    assert f"the {role} of main on {behind} reaches only etcd-1" in error
 
 
-@pytest.mark.parametrize("closed", [set(), {2, 3}])
-def test_if_the_keys_cannot_be_read_again_the_earlier_primary_counts(update, closed):
-    update.closed[PRIMARY] = closed
-    update.read_again.side_effect = lambda _: ScopesReading(error="no answer")
-    assert bool(update.to(members(2, 3))) == bool(closed)
-    assert closed or "could not be read (no answer)" in update.warning("reachability-unchecked")
+@pytest.mark.parametrize("accepted", ["other", "main"])
+@pytest.mark.parametrize("fault", [{"error": "no answer"}, {"is_stale": True}])
+def test_keys_that_cannot_be_read_again_keep_the_voter_unless_accepted(update, accepted, fault):
+    update.read_again.side_effect = lambda _: replace(update.read(), **fault)
+    error = update.to(members(2, 3, accept_demotion=(accepted,)))
+    assert ("because Patroni's keys could not be read" in error) == (accepted != "main")
+    assert bool(error) == (accepted != "main")
 
 
-def test_a_silent_primary_causes_a_warning_and_the_removal_goes_on(update):
-    update.machines[PRIMARY].is_down = True
+@pytest.mark.parametrize("address", [PRIMARY, REPLICA])
+def test_a_silent_server_keeps_the_voter_even_in_a_pause(update, address):
+    update.machines[address].is_down = update.is_paused = True
+    assert f"nothing was deleted, because {address} could not be asked" in update.to(members(2, 3))
+
+
+def test_a_silent_server_without_a_member_key_keeps_no_voter(update):
+    update.machines[REPLICA].is_down, update.expired = True, {REPLICA}
     assert not update.to(members(2, 3))
-    assert (
-        f"the primary of main reaches a member other than etcd-1: {PRIMARY} could not be asked"
-        in update.warning("reachability-unchecked")
-    )
     assert "etcd-1 leaves at the end" in update.summary
 
 
@@ -206,13 +206,12 @@ def test_a_primary_outside_hosts_causes_a_warning(update):
     assert "is not in the client's `hosts`" in update.warning("reachability-unchecked")
 
 
-def test_a_silent_replica_does_not_waive_the_check(update):
-    update.machines[REPLICA].is_down, update.closed[PRIMARY] = True, {2, 3}
-    assert update.to(members(2, 3))
-
-
-def test_a_voter_that_does_not_serve_is_removed_as_before(update):
+@pytest.mark.parametrize("trouble", ["firewall", "silence", "unread keys"])
+def test_a_voter_that_does_not_serve_is_always_removed(update, trouble):
     update.closed[PRIMARY], update.down = {2, 3}, {1}
+    update.machines[PRIMARY].is_down = trouble == "silence"
+    if trouble == "unread keys":
+        update.read_again.side_effect = lambda _: ScopesReading(error="no answer")
     assert not update.to(members(2, 3))
 
 
@@ -221,11 +220,11 @@ def test_a_voter_that_stays_but_does_not_serve_is_of_no_use(update):
     assert "reaches only etcd-1, and not etcd-3 and" in update.to(members(2, 3, 4), (1, 2, 3, 4))
 
 
-def test_the_members_behind_a_proxy_are_not_judged(update):
+def test_a_real_proxy_causes_a_warning(update):
     update.closed[PRIMARY] = {2, 3}
-    update.edit_probe = lambda probe: Probe(("proxy:2379",), (), probe.member, uses_proxies=True)
+    update.start_behind_proxy()
     assert not update.to(members(2, 3))
-    assert not update.warning("reachability-unchecked")
+    assert "connects through a proxy" in update.warning("reachability-unchecked")
 
 
 def test_the_files_of_a_server_speak_for_a_patroni_without_its_own_probe(update):
@@ -241,9 +240,9 @@ def test_it_waits_until_patroni_knows_a_member_that_it_can_reach(update, closed,
 
 
 def test_it_checks_again_after_that_wait(update):
-    update.closed = {PRIMARY: {2, 3}, REPLICA: {2, 3, 4}}
-    update.during_wait = lambda: setattr(update, "leader", REPLICA)
-    assert f"the primary of main on {REPLICA} reaches only" in update.to(members(2, 3, 4))
+    update.closed[PRIMARY] = {2, 3}
+    update.during_wait = lambda: update.closed[PRIMARY].add(4)
+    assert f"the primary of main on {PRIMARY} reaches only" in update.to(members(2, 3, 4))
 
 
 def test_after_a_failed_step_no_server_is_asked_and_no_removal_is_announced(update):
@@ -307,25 +306,18 @@ def test_a_primary_whose_keys_are_absent_for_a_moment_stays_protected(update, le
     assert f"the primary of main on {PRIMARY} reaches only" in update.to(members(2, 3))
 
 
-@pytest.mark.parametrize(("behind", "is_refused"), [(REPLICA, True), (PRIMARY, False)])
-def test_without_a_leader_key_the_role_of_a_member_counts(update, behind, is_refused):
+@pytest.mark.parametrize(("behind", "role"), [(REPLICA, "primary"), (PRIMARY, "replica")])
+def test_without_a_leader_key_the_role_of_a_member_counts(update, behind, role):
     update.closed[behind], reading = {2, 3}, update.read()
     former, promoted = reading.scopes[0].servers
     now = edit_scope(reading, leader="", servers=(former, replace(promoted, is_primary=True)))
     update.read_again.side_effect = lambda _: now
-    assert bool(update.to(members(2, 3))) == is_refused
-
-
-def test_a_primary_that_reaches_no_voter_causes_a_warning(update):
-    update.closed[PRIMARY] = {1, 2, 3}
-    assert not update.to(members(2, 3))
-    assert f"open {ENDPOINTS[2]}" in update.warning("primary-reaches-no-voter")
+    assert f"the {role} of main on {behind} reaches only" in update.to(members(2, 3))
 
 
 @pytest.mark.parametrize(("listed", "is_refused"), [((1,), True), ((1, 2), False)])
 def test_with_use_proxies_a_voter_outside_patronis_hosts_is_of_no_use(update, listed, is_refused):
-    own = tuple(ENDPOINTS[seq] for seq in listed)
-    update.edit_probe = lambda probe: Probe(own, (), probe.member, uses_proxies=True)
+    update.start_with_use_proxies(*listed)
     error = update.to(members(2, 3))
     assert bool(error) == is_refused
     assert ("`use_proxies` hides etcd-2 and etcd-3" in error) == is_refused
