@@ -15,34 +15,35 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import DEFRAG, UP, Remedy
 from etcd_component.advice.text import Text, join
 from etcd_component.cli import terminal
-from etcd_component.cli.commands import defrag_logins
+from etcd_component.cli.commands.defrag_patroni import Assessment, PatroniCheck
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
 from etcd_component.debug_log.errors import ignoring
-from etcd_component.etcd_api.versions import defragments_unsafely
+from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.plan.delivery.reachability_problems import advise_on_pause
+from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.remote_agent import calls
 from etcd_component.remote_agent.calls import Agent, CallAnswer, CallError
 from etcd_component.render.defrag import needs_restarts
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.patroni.scope import ScopesReading
-from etcd_component.shared.patroni.search import KUBERNETES
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.shared.protocol.space import decode_member
 from etcd_component.shared.space import defrag as decide
 from etcd_component.shared.values.sizes import format_size
 from etcd_component.state import results
+from etcd_component.state.decoding.stack import from_export
 from etcd_component.status.collect import desired, nodes
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
+from etcd_component.text.words import join_words
 
 _TRY_SECONDS = 60
 _WATCHERS = (
     "--compact drops all history. Current values stay. A watcher that has not caught up, or that"
     " resumes at an older revision, is cancelled and must read its keys again; Patroni does so."
 )
-_DEMOTES = "Patroni must log in again if a voter restarts, and demotes a primary that cannot"
 
 
 def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None:
@@ -50,9 +51,11 @@ def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None
     source = Stack(stack, **flags)
     clusters = desired.read(source.exported["deployment"], stack)
     require_cluster(stack, cluster, [each.name for each in clusters])
+    records = from_export(source.exported, resource_types.CLUSTER)
     errors: list[str] = []
     for chosen in (each for each in clusters if cluster in {None, each.name}):
-        sweep = _Sweep(source, chosen)
+        accepted = records.cluster(chosen.name).declared.get("accept_demotion", ())
+        sweep = _Sweep(source, chosen, PatroniCheck(source, chosen, accepted))
         try:
             sweep.run(compact=compact)
         except ReportedError as error:
@@ -71,17 +74,18 @@ class _Survey:
     """The stack's members, by member ID."""
     source: DesiredMember
     """The member whose node has reported this list of members."""
+    has_alarm: bool
+    """Whether NOSPACE is raised."""
 
 
 class _Sweep:
     """The defragmentation of one cluster."""
 
-    def __init__(self, stack: Stack, cluster: DesiredCluster) -> None:
-        self._stack, self._cluster = stack, cluster
+    def __init__(self, stack: Stack, cluster: DesiredCluster, patroni: PatroniCheck) -> None:
+        self._stack, self._cluster, self._patroni = stack, cluster, patroni
         self._asked = [member for member in cluster.members if member.files]
         self._has_seen_alarm = False
-        self._logins: defrag_logins.TriedLogins | None = None
-        self._shown_risks: list[str] = []
+        self._shown_warnings: set[str] = set()
         self.errors: list[str] = []
 
     def run(self, *, compact: bool) -> None:
@@ -153,7 +157,7 @@ class _Sweep:
             for each in self._cluster.members
             if each.files and (url == each.peer_url or listed.name == each.name)
         }
-        return _Survey(members, declared, member)
+        return _Survey(members, declared, member, found["has_alarm"])
 
     def _unfinished_update_advice(self) -> str:
         """Return the advice to finish the update first, if one is unfinished.
@@ -187,12 +191,12 @@ class _Sweep:
             return None
         usage = decide.describe_usage(member)
         terminal.show(f"{progress} {usage}; {format_size(member.free)} of its file are free")
+        if member.is_voter:
+            self._protect_patroni(survey, declared)
         if member.is_voter and sum(each.is_voter for each in survey.members) == 1:
             terminal.show(
                 f"{member.name} is the only voter: all requests wait until it is defragmented"
             )
-        elif member.is_voter and self._cluster.patroni_clients:
-            self._check_logins(declared)
         try:
             answer = self._call(declared, "defrag", *options)
         except CallError as error:
@@ -208,64 +212,54 @@ class _Sweep:
         self._show(answer)
         return self._read_survey(answer.document, declared)
 
-    def _check_logins(self, member: DesiredMember) -> None:
-        """Raise ReportedError if a restart would lock Patroni out of an etcd that takes writes.
-
-        Once Patroni's keys could be read, the result of the login test is reused for the other
-        members. An unresponsive server therefore delays the recovery from NOSPACE only once.
-        """
-        reading, takes_writes = defrag_logins.read_etcd(self._stack, self._cluster)
-        if not self._may_restart(member, reading):
-            return
-        logins = self._logins or defrag_logins.try_logins(self._stack, self._cluster, reading)
-        if not reading.error:
-            self._logins = logins
-        if logins.rejected and not takes_writes:
-            # Disarming NOSPACE may bring writes back without a restart, so try that first.
-            self._try_to_disarm(member)
-            _, takes_writes = defrag_logins.read_etcd(self._stack, self._cluster)
-        if logins.rejected and takes_writes:
-            fix = Remedy(
-                "run {up}, which delivers the login and reloads Patroni, or says why it cannot."
-                " If you correct a file by hand, also reload Patroni once {etcd-cluster:status"
-                " --fail-on-clients} passes. Then run {defrag}",
-                up=UP,
-                defrag=DEFRAG,
-            )
-            raise ReportedError(
-                Coded(
-                    "defrag-with-rejected-login",
-                    "{name} is not defragmented, because it may restart for that, and {rejected}."
-                    " {danger}. Fix: {fix}",
-                    name=member.name,
-                    rejected="; ".join(logins.rejected),
-                    danger=_DEMOTES,
-                    fix=fix,
-                )
-            )
-        if (risks := logins.rejected + logins.unknown) and risks != self._shown_risks:
-            self._shown_risks = risks
-            terminal.show(
+    def _protect_patroni(self, survey: _Survey, voter: DesiredMember) -> None:
+        """Raise ReportedError if Patroni may lose etcd, unless this is the cure for NOSPACE."""
+        found = self._patroni.assess(voter, survey.members)
+        if found.dangers and survey.has_alarm:
+            # Disarming NOSPACE may bring writes back without stopping a voter, so try that first.
+            self._try_to_disarm(voter)
+            if not (survey := self._survey()).has_alarm:
+                found = self._patroni.assess(voter, survey.members)
+        if found.dangers and not survey.has_alarm:
+            raise ReportedError(self._describe_refusal(voter, found))
+        for danger in found.dangers:
+            self._warn_once(
                 Text(
-                    "warning: {risks}. {demotes}; see {etcd-cluster:status}",
-                    risks="; ".join(risks),
-                    demotes=_DEMOTES,
+                    "the cure for NOSPACE goes on, although it endangers Patroni: {cause}",
+                    cause=danger.cause,
                 )
             )
+        if found.unseen:
+            self._warn_once(
+                f"no server in `hosts` has confirmed the login of {join_words(found.unseen)}."
+                " Patroni must log in again if a voter restarts, and demotes a primary that cannot"
+            )
 
-    def _may_restart(self, member: DesiredMember, reading: ScopesReading) -> bool:
-        """Return whether the node may restart the member in order to defragment it.
-
-        A restart is needed for releases that defragment unsafely, and for Kubernetes as a client. A
-        member whose last update has not finished counts too, because it may still run an older
-        release than the state says.
-        """
-        return (
-            defragments_unsafely(member.version)
-            or not (member.files and member.files.rolled_out)
-            or needs_restarts(self._cluster.client_kinds)
-            or KUBERNETES in reading.skipped
+    def _describe_refusal(self, voter: DesiredMember, found: Assessment) -> str:
+        dangers = found.dangers
+        fixes = join("; ", dict.fromkeys(each.fix for each in dangers))
+        scopes = sorted({name for each in dangers for name in each.scopes})
+        is_brief = all(each.is_averted_by_failsafe for each in dangers)
+        others = [
+            *advise_on_pause(found.write_obstacle, is_brief=is_brief),
+            Text(
+                "To accept the demotion, set {setting} and run {pulumi:up}",
+                setting=setting_to_accept(scopes, self._patroni.accepted),
+            ),
+        ]
+        return Coded(
+            "defrag-cuts-off-patroni",
+            "{name} is not defragmented, because {causes}. Fix: {fix}. {others}",
+            name=voter.name,
+            causes=join(", and ", (each.cause for each in dangers)),
+            fix=Remedy("{fixes}. Then run {defrag}", fixes=fixes, defrag=DEFRAG),
+            others=join(". ", others),
         )
+
+    def _warn_once(self, text: str) -> None:
+        if text not in self._shown_warnings:
+            self._shown_warnings.add(text)
+            terminal.show("warning: " + text)
 
     def _refuse_if_handed_back(self, member: DesiredMember) -> None:
         """Raise ReportedError if an adopted member's node has no agent any more.

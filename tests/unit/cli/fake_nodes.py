@@ -5,7 +5,9 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.space import encode_member
+from etcd_component.status.collect.scopes import ScopeReader
 from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.etcd.observed import answering
 
@@ -50,4 +52,5 @@ class Nodes:
 def fake(monkeypatch):
     result = Nodes()
     answer_calls(monkeypatch, result.run_agent)
+    monkeypatch.setattr(ScopeReader, "read", lambda *_, **__: ScopesReading())
     return result

@@ -1,0 +1,265 @@
+"""The check that each running Patroni keeps etcd while `defrag` pauses or restarts a voter.
+
+It applies the rule of an update, with the plan's decisions. Unlike an update, it corrects nothing
+on the database servers.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from etcd_component.advice.codes import Coded
+from etcd_component.advice.database_servers import BEFORE_RESTART
+from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
+from etcd_component.advice.text import Text, join
+from etcd_component.cli.stack import Stack
+from etcd_component.etcd_api.versions import defragments_unsafely
+from etcd_component.plan.delivery import reachability, reachability_problems
+from etcd_component.plan.delivery.login_verdicts import (
+    Patroni,
+    Verdict,
+    judge_patronis,
+    members_below,
+    silent_servers,
+)
+from etcd_component.plan.delivery.reachability_types import Interruption, Obstacle, Reachability
+from etcd_component.plan.observations import LoginsView, PatroniView
+from etcd_component.plan.patroni.unread_keys import expected_scopes
+from etcd_component.render.defrag import needs_restarts
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.patroni import learners
+from etcd_component.shared.patroni.acceptance import is_accepted
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
+from etcd_component.shared.patroni.search import KUBERNETES
+from etcd_component.status.collect import scopes, servers
+from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
+from etcd_component.status.collect.servers import HostedClient, ServerReports
+from etcd_component.text.words import join_words
+
+_WITH_SPARE_VOTER = 3
+_Members = dict[str, tuple[Scope, Server]]
+"""The scope and the record of each Patroni member, by the member's key in etcd."""
+
+
+@dataclass(frozen=True)
+class Danger:
+    """A way in which the defragmentation of a voter may cut Patroni off."""
+
+    cause: str
+    """The clause that follows "because"."""
+    fix: Remedy
+    scopes: Sequence[str]
+    """The names or prefixes of the scopes whose demotion the user may accept instead."""
+    is_averted_by_failsafe: bool = False
+    """Whether etcd is only unreachable for a while, so that a pause of Patroni helps too."""
+
+
+@dataclass(frozen=True)
+class Assessment:
+    """What the defragmentation of one voter means for Patroni."""
+
+    dangers: Sequence[Danger] = ()
+    unseen: Sequence[str] = ()
+    """The Patronis whose login no check can try, as on a server outside `hosts`."""
+    write_obstacle: str = ""
+    """Why Patroni cannot be paused; empty if it can."""
+
+
+class PatroniCheck:
+    """The checks for one cluster. Keys are read for each voter, but a server is asked only once.
+
+    A silent server therefore delays the recovery from NOSPACE only once.
+    """
+
+    def __init__(self, stack: Stack, cluster: DesiredCluster, accepted: Sequence[str]) -> None:
+        """Prepare the checks. `accepted` is the `etcd_accept_demotion` of the last update."""
+        self._stack, self._cluster, self.accepted = stack, cluster, accepted
+        self._is_unused = False
+        self._declared = [*cluster.patroni_clients.values()]
+        self._scopes: tuple[Scope, ...] = ()
+        """The scopes that were last seen."""
+        self._reports: dict[object, ServerReports] = {}
+
+    def assess(self, voter: DesiredMember, members: Sequence[ObservedMember]) -> Assessment:
+        """Return what the defragmentation of a voter means now. `members` are all of etcd's."""
+        if self._is_unused:
+            return Assessment()
+        keys = self._read_keys(has_learner=not all(each.is_voter for each in members))
+        reading, step = keys.reading, Interruption("defragmentation", (voter.name,), is_brief=True)
+        self._scopes = reading.scopes or self._scopes
+        self._is_unused = not (self._declared or self._scopes)
+        if keys.is_unread:
+            return Assessment([*self._find_unread(reading)], (), keys.write_obstacle)
+        reading = replace(
+            reading, scopes=tuple(e for e in reading.scopes if not self._is_accepted(e.prefix))
+        )
+        restarts = self._may_restart(voter, reading)
+        voters = self._serving_voters(members)
+        reports = self._ask_servers(reading, voters, tries_logins=restarts)
+        prefixes = {name: self._cluster.patroni_clients[name] for name in reports}
+        view = LoginsView(reading, reports=reports, prefixes=prefixes)
+        seen = reachability.judge(view, voters)
+        unproved = [
+            e for e in judge_patronis(view, "/") if restarts and e.verdict is not Verdict.SAFE
+        ]
+        unseen = [each for each in unproved if _is_out_of_sight(each, seen)]
+        dangers = [
+            *(_describe_login(each, view) for each in unproved if each not in unseen),
+            *_find_missing_spare(reading, members, step),
+            *_find_learners(reading, keys.learners),
+            *_find_last_voter(seen, step),
+        ]
+        return Assessment(dangers, [*map(_name, unseen)], keys.write_obstacle)
+
+    def _is_accepted(self, prefix: str) -> bool:
+        return is_accepted(prefix, self.accepted)
+
+    def _read_keys(self, *, has_learner: bool) -> PatroniView:
+        cluster = self._cluster
+        logins = {e.name: self._stack.login(e.login) for e in cluster.members if e.login}
+        with scopes.ScopeReader(cluster, logins) as reader:
+            keys = PatroniView(reader.read(scopes.declared_prefixes(cluster), leases=False))
+            if not keys.reading.scopes:
+                return keys
+            visible = reader.query_visible_learners() if has_learner else ()
+            return replace(keys, alarms=reader.alarms(), learners=visible)
+
+    def _find_unread(self, reading: ScopesReading) -> Iterator[Danger]:
+        expected = expected_scopes(replace(reading, scopes=self._scopes), self._declared)
+        if exposed := [each.name for each in expected if not self._is_accepted(each.prefix)]:
+            cause = Coded(
+                "defrag-keys-unread", "Patroni's keys cannot be read ({doubt})", doubt=reading.doubt
+            )
+            yield Danger(cause, by_hand(Action.LOOK, Text("follow {etcd-cluster:status}")), exposed)
+
+    def _may_restart(self, member: DesiredMember, reading: ScopesReading) -> bool:
+        """Return whether the node may restart the member, which ends Patroni's auth token.
+
+        A restart is needed for releases that defragment unsafely, and for Kubernetes as a client. A
+        member whose last update has not finished counts too, because it may still run an older
+        release than the state says.
+        """
+        return (
+            defragments_unsafely(member.version)
+            or not (member.files and member.files.rolled_out)
+            or needs_restarts(self._cluster.client_kinds)
+            or KUBERNETES in reading.skipped
+        )
+
+    def _serving_voters(self, members: Sequence[ObservedMember]) -> dict[str, str]:
+        """Return the endpoint of each declared voter that is not known to be down, by name."""
+        down = {each.name for each in members if each.error}
+        return {
+            each.name: each.client_url.partition("://")[2]
+            for each in self._cluster.members
+            if not (each.learner or each.name in down)
+        }
+
+    def _ask_servers(
+        self, reading: ScopesReading, voters: Mapping[str, str], *, tries_logins: bool
+    ) -> ServerReports:
+        """Have the servers in `hosts` probe the voters, and try the logins in Patroni's files."""
+        members, endpoints = members_below(reading, "/"), tuple(voters.values())
+        question = frozenset(members), endpoints, tries_logins
+        if question not in self._reports:
+            requests = self._requests(members, tries_logins=tries_logins)
+            self._reports[question] = servers.observe(requests, tries_login=False, voters=endpoints)
+        return self._reports[question]
+
+    def _requests(self, members: _Members, *, tries_logins: bool) -> Iterator[HostedClient]:
+        """Yield each client of Patroni once for each of its servers."""
+        cluster = self._cluster
+        node_users = {each.login.user for each in cluster.members if each.login}
+        for hosted in cluster.hosted:
+            client, request = hosted.client, hosted.request
+            keys = tuple(key for key in members if key.startswith(request.keys))
+            if not (keys and client.delivery and client.name in cluster.patroni_clients):
+                continue
+            tried = keys if tries_logins else ()
+            for server in client.delivery.servers:
+                # If a database server has the same SSH user as etcd's nodes, apply `--ssh-user` and
+                # `--ssh-key` to its login too.
+                is_shared = server.login.user in node_users
+                login = self._stack.login(server.login) if is_shared else server.login
+                delivery = replace(client.delivery, servers=(replace(server, login=login),))
+                local = tuple(key for key in tried if server.address in members[key][1].hosts)
+                yield HostedClient(
+                    replace(client, delivery=delivery),
+                    replace(request, members=tried, local_members=local),
+                )
+
+
+def _is_out_of_sight(patroni: Patroni, seen: Reachability) -> bool:
+    """Return whether a login can never be tried: in a container, outside `hosts`, or by a proxy."""
+    if patroni.verdict is not Verdict.UNKNOWN:
+        return False
+    proxied = [(e.scope, e.member) for e in seen.unchecked if e.obstacle is Obstacle.REAL_PROXY]
+    if trial := patroni.trial:
+        return bool(trial.login.error) and (patroni.scope, patroni.member.name) in proxied
+    return True
+
+
+def _describe_login(patroni: Patroni, view: LoginsView) -> Danger:
+    """Return why a Patroni in `hosts` may be unable to log in again."""
+    who, trial = _name(patroni), patroni.trial
+    if trial and trial.login.is_rejected:
+        cause = f"etcd rejects the login of {who} ({trial.login.error})"
+        fix = Remedy(
+            "run {up}, which delivers the login and reloads Patroni, or says why it cannot", up=UP
+        )
+    elif trial and not trial.login.error:
+        cause = f"{who} was not seen to load its current files, so it may have another login"
+        restart = f"restart Patroni on {trial.address} in a pause ({BEFORE_RESTART})"
+        fix = by_hand(Action.OTHER, restart)
+    else:
+        silent = silent_servers(patroni.scope, patroni.member, view)
+        errors = [trial.login.error] if trial else [f"{at}: " + error for at, error in silent]
+        cause = Text(
+            "the login of {who} could not be tried ({errors})", who=who, errors=join("; ", errors)
+        )
+        fix = by_hand(Action.LOOK, Text("follow {etcd-cluster:status}"))
+    text = Coded("defrag-login-unsafe", "it may restart for that, and {cause}", cause=cause)
+    return Danger(text, fix, [patroni.scope.name])
+
+
+def _find_missing_spare(
+    reading: ScopesReading, members: Sequence[ObservedMember], step: Interruption
+) -> Iterator[Danger]:
+    exposed = [e.name for e in reading.scopes if e.servers and step.concerns(e, is_primary=True)]
+    if exposed and sum(each.is_voter for each in members) < _WITH_SPARE_VOTER:
+        cause = Coded(
+            "defrag-without-spare-voter",
+            "etcd has no voter to spare, so Patroni in {scopes} would be cut off meanwhile",
+            scopes=join_words(exposed),
+        )
+        fix = by_hand(Action.OTHER, "grow the cluster to three voters")
+        yield Danger(cause, fix, exposed, is_averted_by_failsafe=True)
+
+
+def _find_learners(reading: ScopesReading, visible: Sequence[ObservedMember]) -> Iterator[Danger]:
+    exposed = [each.name for each in reading.scopes if each.servers and not each.stays_paused]
+    names = [each.name for each in visible if learners.can_be_picked(each)]
+    if exposed and names:
+        cause = Coded(
+            "defrag-beside-visible-learner",
+            "Patroni may then pick the learner {names}. {consequence}",
+            names=join_words(names),
+            consequence=learners.CONSEQUENCE,
+        )
+        yield Danger(cause, by_hand(Action.LOOK, Text("follow {etcd-cluster:status}")), exposed)
+
+
+def _find_last_voter(seen: Reachability, step: Interruption) -> Iterator[Danger]:
+    if endangered := seen.endangered_by(step):
+        cause = Coded(
+            "defrag-of-only-reached-voter",
+            "{causes}",
+            causes=reachability_problems.describe_all(endangered),
+        )
+        names = [each.scope.name for each in endangered]
+        fix = reachability_problems.advise_all(endangered)
+        yield Danger(cause, fix, names, is_averted_by_failsafe=True)
+
+
+def _name(patroni: Patroni) -> str:
+    role = "primary" if patroni.member.name == patroni.scope.leader else "replica"
+    return f"the {role} {patroni.member.name} of {patroni.scope.name}"
