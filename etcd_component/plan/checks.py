@@ -35,7 +35,7 @@ from etcd_component.plan.machines import (
     unreachable,
 )
 from etcd_component.plan.members import deletions, learners, lost_voters, moves, removals
-from etcd_component.plan.patroni import demotions, known_members, rule, visible_learners
+from etcd_component.plan.patroni import demotions, known_members, rule
 from etcd_component.plan.pki import ca_rotation, cipher_suites, revocations, wrong_clock
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.restore import fence_warnings, restore_refusals
@@ -199,7 +199,6 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         zones.warn_of_weak_layout,
         demotions.warn_of_unjudged,
         demotions.warn_of_possible,
-        visible_learners.warn_before_voter_stops,
         early_edits.warnings,
         lockouts.warnings,
         rule.warnings,

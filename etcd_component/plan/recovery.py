@@ -77,6 +77,9 @@ def classify(stack: StackPlan, plan: ClusterPlan) -> Steps:
     elif is_cure:
         others = {*names_of(plan.leaving), *replaced_members(stack)}
         stopping = [name for name in stopping if name in others]
+    elif not seen.is_unread:
+        # While the keys cannot be read, a repair may be what makes a running voter usable again.
+        stopping = sorted({*stopping, *tokens.repaired_voters(stack, plan, down)})
     return Steps(
         repaired=tuple(tokens.repaired_members(stack, plan, down)),
         is_cure=is_cure,

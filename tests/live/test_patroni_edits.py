@@ -136,7 +136,7 @@ def heed(operator, condition, **edit):
 def test_edits_of_listeners_and_limits(operator, pair):
     options = operator.stack.config["inventory"]["etcd"]["vars"]["etcd_options"]
     with same_primary(pair):
-        operator.warned("`max-txn-ops: 1`", etcd_options=options | {"max-txn-ops": 1})
+        operator.refused("`max-txn-ops: 1`", etcd_options=options | {"max-txn-ops": 1})
         narrower = options | {"tls-min-version": "TLS1.3"}
         advice = operator.warned("it supports none of the TLS versions", etcd_options=narrower)
         assert all("TLSv1.3" in each for each in operator.shown_by(advice))
@@ -157,13 +157,16 @@ def test_edits_of_listeners_and_limits(operator, pair):
         # Patroni has restarted with the new ports. The update cannot see that, and would wait.
         operator.up(etcd_accept_demotion=["main"])
         operator.stack.edit(etcd_accept_demotion=[])
-        operator.follow(operator.warned("a restart takes longer", etcd_snapshot_count=20000))
+        operator.stack.edit(etcd_snapshot_count=20000)
+        refusal = operator.stack.preview(check=False).text
+        operator.follow(re.search("etcd has no quorum while.*?; (.*)", refusal)[1])
         assert UNTOUCHED in operator.output
 
 
 def test_the_advised_times_outlast_a_long_election(operator, pair, connect):
     with same_primary(pair):
-        operator.follow(operator.warned("etcd's leader fails", etcd_election_timeout=15000))
+        way, _ = operator.refused("its `retry_timeout` is", etcd_election_timeout=15000)
+        operator.follow(way.rpartition("; ")[2])
         assert DEMOTES not in operator.up()
         etcdctl = connect(operator.stack)
         pair.lab.kill(NODES[NAMES.index(etcdctl.leader())])

@@ -42,7 +42,7 @@ def test_a_new_login_is_checked_where_patroni_reads_it(pair, project, connect, t
         operator.up(etcd_clients=CLIENTS | {"pg-next": CLIENTS["pg-main"]}, etcd_backup=True)
         stack.action("backup")
         stack.edit(etcd_restore={"from": "latest", "number": 1})
-        operator.follow(re.search("`patronictl pause[^`]*`", stack.preview().text)[0])
+        operator.follow(re.search("`patronictl pause[^`]*`", stack.preview(check=False).text)[0])
         assert "patronictl pause" not in stack.preview().text
         operator.undo()
         move_to_one_file(pair)

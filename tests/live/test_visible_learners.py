@@ -1,4 +1,4 @@
-"""The status and an update report a learner that Patroni can pick, and their advice ends that."""
+"""A learner that Patroni can pick is reported and stops an update, and the advice ends that."""
 
 import re
 
@@ -49,18 +49,17 @@ def test_a_learner_that_was_added_by_hand_is_reported_until_it_is_removed(nodes,
         assert CAN_PICK not in words(stack.patient.preview())
 
         stack.edit(etcd_snapshot_count=20000)
-        assert f"while {CAN_PICK} by-hand" in words(stack.patient.preview())
+        assert f"while {CAN_PICK} by-hand" in words(stack.patient.preview(check=False))
 
         # Only the nodes reach the learner from here on.
         rule = f"to {nodes.naming.gateway} ipproto 6 sport 12379 blackhole"
         shell(nodes, FIRST, f"ip rule add {rule}")
         assert notes(stack) == [note]
-        update = stack.up()
-        print(update.text)
+        update = stack.up(check=False)
+        assert update.status
         assert f"stops etcd-1, etcd-2 and etcd-3 while {CAN_PICK} by-hand" in words(update)
         shell(nodes, FIRST, f"ip rule del {rule}")
 
-        stack.edit(etcd_snapshot_count=30000)
         shell(nodes, FIRST, "kill -STOP $(systemctl show --value -p MainPID by-hand)")
         assert notes(stack) == []
         shell(nodes, FIRST, "kill -CONT $(systemctl show --value -p MainPID by-hand)")
@@ -69,4 +68,4 @@ def test_a_learner_that_was_added_by_hand_is_reported_until_it_is_removed(nodes,
         assert command in words(update)
         client(*command.split())
         assert notes(stack) == []
-        assert CAN_PICK not in words(stack.patient.preview())
+        assert CAN_PICK not in words(stack.up())

@@ -10,7 +10,7 @@ from etcd_component.observe.clients import scopes, voters
 from etcd_component.plan import recovery
 from etcd_component.plan.delivery import tokens
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import demotions, logins, visible_learners
+from etcd_component.plan.patroni import demotions, logins
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.shared.adoption.contents import Query
 from etcd_component.shared.adoption.found import Found
@@ -109,7 +109,7 @@ def _read_view(stack: StackPlan, plan: ClusterPlan) -> PatroniView:
         plan.cluster,
         with_users=logins.may_change(plan),
         with_health=True,
-        with_learners=visible_learners.needs_member_list(stack, plan),
+        with_learners=tokens.may_end(stack, plan),
     )
     view = voters.read_with_health(plan, read)
     observed = replace(stack.observed, patroni={plan.cluster.name: view})

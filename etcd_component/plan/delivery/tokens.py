@@ -37,6 +37,12 @@ def stopping_voters(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) 
     return sorted(filter(stack.run.may_update, names & serving_voters(stack, plan, down)))
 
 
+def repaired_voters(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[str]:
+    """Return the serving voters with a repair, which restarts one that was edited by hand."""
+    names = names_of(each for each in plan.staying if _is_repaired(plan, each))
+    return sorted(filter(stack.run.may_update, serving_voters(stack, plan, down) & {*names}))
+
+
 def serving_voters(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> frozenset[str]:
     """Return the members at which a client may have a token. A learner accepts no login."""
     declared = plan.members_to(MemberAction.KEEP, MemberAction.ADOPT)
@@ -68,13 +74,6 @@ def can_take_back(plan: ClusterPlan) -> bool:
     renewal of a CA, which happens without an edit.
     """
     return not (plan.previous.under_way or is_half_applied(plan.previous) or plan.pki.trust.renewed)
-
-
-def recovers_cluster(plan: ClusterPlan) -> bool:
-    """Return whether the update recovers a whole cluster, and so must not wait for clients."""
-    return bool(
-        plan.restore or plan.abandoned_restore or plan.unfinished_destroy or plan.pki.expired_ca
-    )
 
 
 def idle_rollouts(stack: StackPlan, plan: ClusterPlan) -> list[MemberPlan]:

@@ -10,17 +10,6 @@ from etcd_component.etcd_api import hidden_urls
 from etcd_component.plan.types import ClusterPlan, MemberAction
 from etcd_component.shared.operations.operations import Operation
 
-_RECOVERIES = frozenset(
-    {
-        Operation.RESTORE,
-        Operation.REMOVE_LOST,
-        Operation.REJOIN,
-        Operation.REPAIR,
-        Operation.RAISE_QUOTA,
-        Operation.MOVE,
-    }
-)
-
 
 def may_go_first(plan: ClusterPlan) -> bool:
     """Return whether the voters' restarts may wait for those of the hidden learners.
@@ -28,7 +17,7 @@ def may_go_first(plan: ClusterPlan) -> bool:
     They may not in a recovery, or while an operation is unfinished. The state does not show why an
     interrupted rolling restart began, so it may be a recovery that raises the quota.
     """
-    return not (_is_recovery(plan) or plan.previous.under_way or _upgrades_harmless_learner(plan))
+    return not (_may_recover(plan) or plan.previous.under_way or _upgrades_harmless_learner(plan))
 
 
 def _upgrades_harmless_learner(plan: ClusterPlan) -> bool:
@@ -46,7 +35,7 @@ def find_postponed(plan: ClusterPlan) -> frozenset[str]:
     # Do not postpone because of a half-done rolling restart. That restart may be the one that hides
     # the learner, and must then go on.
     continues_operation = bool(plan.previous.under_way - {Operation.RESTART})
-    if plan.restore or not (_is_recovery(plan) or continues_operation):
+    if plan.restore or not (_may_recover(plan) or continues_operation):
         return frozenset()
     return frozenset(
         each.name
@@ -57,15 +46,6 @@ def find_postponed(plan: ClusterPlan) -> frozenset[str]:
     )
 
 
-def _is_recovery(plan: ClusterPlan) -> bool:
-    """Return whether the update may be needed to bring back a member, writes or the quorum."""
-    defrag = plan.timers.defrag
-    return bool(
-        _RECOVERIES.intersection(each.operation for each in plan.operations)
-        or plan.pki.expired_ca
-        or plan.members_to(MemberAction.SKIP)
-        # The defragmentation timers clear a NOSPACE alarm, so count a change of the timers as a
-        # recovery.
-        or defrag.switch
-        or defrag.settings
-    )
+def _may_recover(plan: ClusterPlan) -> bool:
+    # The defragmentation timers clear a NOSPACE alarm, so a change of them must not wait either.
+    return bool(plan.may_recover or plan.timers.defrag.switch or plan.timers.defrag.settings)

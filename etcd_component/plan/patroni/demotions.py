@@ -165,7 +165,7 @@ def warn_of_unjudged(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn where the checks may have missed a scope."""
     for plan in stack.clusters:
         seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
-        if declares_patroni(plan) and not seen.live:
+        if unread_keys.declared_prefixes(plan) and not seen.live:
             for risk in settings.election_risks(plan, seen, Scope("")):
                 if not risk.has_begun:
                     text = Coded(
@@ -184,11 +184,6 @@ def warn_of_unjudged(stack: StackPlan) -> Iterator[PlanProblem]:
                 "A scope that {etcd-cluster:status --all-scopes} lacks may lose its primary"
             )
             yield _warning(plan, text, advice)
-
-
-def declares_patroni(plan: ClusterPlan) -> bool:
-    """Return whether the cluster has a client of kind `patroni` before or after the update."""
-    return bool(unread_keys.declared_prefixes(plan))
 
 
 def _warning(plan: ClusterPlan, text: Coded, advice: str) -> PlanProblem:

@@ -1,14 +1,19 @@
 """Objections to the steps during which etcd serves no client, so that a primary would lose it."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Rank
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.plan import recovery
 from etcd_component.plan.delivery import tokens
 from etcd_component.plan.engine.replace_option import replaced_members
+from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.instructions import Instructions, name_scopes
 from etcd_component.plan.patroni.risk import Objection
+from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.text.words import join_words
@@ -20,8 +25,7 @@ def objections(stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps) -> It
     """Object to a restore, and to a restart or a move that leaves no quorum."""
     if (seen := stack.observed.patroni.get(plan.cluster.name)) is None:
         return
-    exposed = [each for each in seen.live if _has_primary(each) and not each.stays_paused]
-    advice = Instructions(stack, plan)
+    exposed, advice = _unpaused_primaries(seen), Instructions(stack, plan)
     if plan.restore:
         # A restore that has begun counts too, as long as the former data is still served.
         is_done = plan.restore.wanted.done_on or recovery.is_certain(plan)
@@ -35,24 +39,42 @@ def objections(stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps) -> It
             yield Objection(text, exposed, advice.how_to_pause(exposed))
         return
     exposed = [each for each in exposed if not each.is_failsafe]
-    if exposed and (names := _find_stops_without_quorum(stack, plan, steps)):
-        text = Coded(
-            "stop-without-quorum",
-            "etcd has no quorum while this update stops {names}, and Patroni in {scopes} demotes"
-            " its primary if that outlasts its `retry_timeout`",
-            names=join_words(names),
-            scopes=name_scopes(exposed),
-        )
+    if exposed and (names := _find_stops_without_quorum(stack, plan, steps.stopping)):
         others = [] if seen.write_obstacle else [_FAILSAFE]
-        yield Objection(text, exposed, advice.how_to_pause(exposed, *others))
+        yield Objection(_describe(names, exposed), exposed, advice.how_to_pause(exposed, *others))
 
 
-def _has_primary(scope: Scope) -> bool:
-    return bool(scope.leader) or any(each.is_primary for each in scope.servers)
+def warn_of_cure(stack: StackPlan, plan: ClusterPlan) -> Iterator[PlanProblem]:
+    """Warn if the restarts that end an alarm leave no quorum. No pause is possible by then."""
+    seen = stack.observed.patroni.get(plan.cluster.name)
+    if seen is None or plan.restore or not recovery.ends_alarm(stack, plan):
+        return
+    exposed = [each for each in _unpaused_primaries(seen) if not each.is_failsafe]
+    stopping = tokens.stopping_voters(stack, plan, seen.down)
+    if exposed and (names := _find_stops_without_quorum(stack, plan, stopping)):
+        words = Text("the update goes on to end the alarm, so run {etcd-cluster:status} afterwards")
+        advice = by_hand(Action.LOOK, words)
+        text = _describe(names, exposed)
+        yield PlanProblem(plan.place, text, advice, is_warning=True, rank=Rank.URGENT)
+
+
+def _describe(stopping: Sequence[str], scopes: Sequence[Scope]) -> Coded:
+    return Coded(
+        "stop-without-quorum",
+        "etcd has no quorum while this update stops {names}, and Patroni in {scopes} demotes its"
+        " primary if that outlasts its `retry_timeout`",
+        names=join_words(stopping),
+        scopes=name_scopes(scopes),
+    )
+
+
+def _unpaused_primaries(seen: PatroniView) -> list[Scope]:
+    running = (each for each in seen.live if not each.stays_paused)
+    return [each for each in running if each.leader or any(s.is_primary for s in each.servers)]
 
 
 def _find_stops_without_quorum(
-    stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps
+    stack: StackPlan, plan: ClusterPlan, stopping: Sequence[str]
 ) -> list[str]:
     """Return the serving voters without which the others have no quorum.
 
@@ -60,7 +82,7 @@ def _find_stops_without_quorum(
     the removals, and the nodes refuse a restart while another voter is down.
     """
     leaving = {*names_of(plan.leaving)}
-    staying = [name for name in steps.stopping if name not in leaving | replaced_members(stack)]
+    staying = [name for name in stopping if name not in leaving | replaced_members(stack)]
     moving = [name for name in staying if name in names_of(plan.moving)]
     serving = tokens.serving_voters(stack, plan, recovery.not_serving(stack, plan))
     before = tokens.serving_voters(stack, plan, down=())

@@ -20,7 +20,7 @@ from etcd_component.plan import recovery
 from etcd_component.plan.delivery import reachability_problems, stored_logins, tokens
 from etcd_component.plan.delivery.types import Deferral
 from etcd_component.plan.engine.review_scope import advise_on_other_clusters
-from etcd_component.plan.patroni import demotions, outages, unread_keys
+from etcd_component.plan.patroni import demotions, outages, unread_keys, visible_learners
 from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.problem import PlanProblem
@@ -36,6 +36,7 @@ _SOURCES = (
     unread_keys.objections,
     outages.objections,
     demotions.objections_to_pending_settings,
+    visible_learners.objections,
     stored_logins.objections,
     reachability_problems.objections,
 )
@@ -91,6 +92,7 @@ def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
         for each in _find_objections(stack, plan):
             advice = by_hand(Action.DECIDE, Text("{etcd_accept_demotion} lets the update go on"))
             yield PlanProblem(plan.place, each.text, advice, is_warning=True, rank=Rank.URGENT)
+        yield from outages.warn_of_cure(stack, plan)
         yield from stored_logins.warnings(stack, plan)
 
 

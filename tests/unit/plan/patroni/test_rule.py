@@ -106,6 +106,11 @@ def test_no_pause_is_advised_under_an_alarm():
     assert "NOSPACE" in str(refusal)
 
 
+def test_the_cure_of_an_alarm_warns_of_its_outage():
+    assert [*rule.warnings(update(used(1), QUOTA(used(1)), FULL))] == NO_QUORUM
+    assert [*rule.warnings(update(used(), QUOTA(used()), FULL))] == []
+
+
 def test_the_restore_of_a_cluster_that_takes_writes_needs_a_pause():
     edit = used(), RESTORE(used())
     assert refusals(update(*edit, READ)) == NO_PAUSE
@@ -154,6 +159,7 @@ def test_a_recovery_is_exempt(before, after, seen):
     ("before", "after", "seen"),
     [
         (used(1), QUOTA(used(1)), READ),
+        (used(1), with_all(used(1), repair=1), READ),
         (used(), RESTART(with_instance(used(), 3, lost=True)), READ),
         (used(), RESTART(with_all(used(), repair=1)), SURVIVOR),
         (used(), NEW_USER(with_all(used(), repair=1)), SURVIVOR),

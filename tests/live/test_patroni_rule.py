@@ -1,0 +1,114 @@
+"""An update that could take etcd away from a real Patroni stops, and a recovery goes on."""
+
+import pytest
+
+from dev.clients.gateway import fill
+from dev.clients.rows import writing_rows
+from dev.clients.scopes import live_scopes
+from dev.nodes.inspection import processes, shell
+from etcd_component.etcd_api.errors import ApiError
+from tests.live.conftest import inventory
+from tests.live.hosts import write_hosts
+from tests.live.patroni_pair import leader_and_replica, pair, same_primary, start_with_hosts
+from tests.live.runs import assert_refused, up, words
+
+__all__ = ["pair"]
+
+pytestmark = pytest.mark.feature("patroni", "guards")
+
+UNREAD = "its keys cannot be read"
+BY_HAND = "set-by-hand-0123"
+
+
+def refused(stack, message, **edit):
+    """Make an edit that an update without a preview must refuse, and take it back."""
+    before = stack.config
+    stack.edit(**edit)
+    assert_refused(up(stack), message)
+    stack.write(before)
+
+
+def change_root_password_by_hand(etcdctl):
+    member, *_ = etcdctl.access().sessions()
+    member.log_in()
+    member.call("auth/user/changepw", {"name": "root", "password": BY_HAND})
+    member.close()
+
+
+def test_no_edit_that_would_cut_patroni_off_reaches_a_member(pair, project, connect, tmp_path):
+    stack = start_with_hosts(project, pair)
+    _, replica = leader_and_replica(pair)
+    before, snapshot = processes(pair.lab, 3), tmp_path / "snapshot.db"
+    etcdctl = connect(stack)
+    saved = etcdctl.run("snapshot", "save", str(snapshot), ETCDCTL_ENDPOINTS=etcdctl.endpoints[0])
+    assert saved.returncode == 0, saved.stderr
+    with same_primary(pair):
+        refused(stack, "refuses its transactions", etcd_options={"max-txn-ops": 1})
+        restore = {"from": str(snapshot), "number": 1}
+        refused(stack, "demotes its primary unless it is paused", etcd_restore=restore)
+
+        pair.run_on(replica, "systemctl stop ssh")
+        refused(stack, f"the login of {replica} could not be tried", etcd_snapshot_count=20000)
+        pair.run_on(replica, "systemctl start ssh")
+
+        change_root_password_by_hand(etcdctl)
+        refused(stack, UNREAD, etcd_snapshot_count=20000)
+        stack.set_secret("etcd_root_password", BY_HAND)
+        stack.edit(etcd_root_password_generation=2)
+        stack.up()
+    assert processes(pair.lab, 3) == before
+
+
+@pytest.mark.slow
+def test_the_only_voter_restarts_in_a_pause_in_failsafe_mode_or_as_a_cure(pair, project, connect):
+    stack, no_quorum = start_with_hosts(project, pair, size=1), "etcd has no quorum while"
+    with same_primary(pair):
+        refused(stack, no_quorum, etcd_quota="16MiB")
+        assert "Success" in pair.patronictl("pause", "--wait")
+        stack.edit(etcd_quota="16MiB")
+        stack.up()
+        pair.wait_for_contact()
+        pair.eventually("resume", lambda: "Success" in pair.patronictl("resume", "--wait"))
+
+        pair.patronictl("edit-config", "--force", "-s", "failsafe_mode=true")
+        pair.wait_for_contact()
+        before = processes(pair.lab, 1)
+        stack.edit(etcd_snapshot_count=20000)
+        stack.up()
+        assert processes(pair.lab, 1) != before
+
+    pair.patronictl("edit-config", "--force", "-s", "failsafe_mode=false")
+    with pytest.raises(ApiError, match="space exceeded"):
+        fill(connect(stack).access(), 40)
+    refused(stack, "cannot be paused", etcd_snapshot_count=30000)
+    with writing_rows(pair):
+        stack.edit(etcd_quota="1GiB")
+        assert "the update goes on to end the alarm" in words(stack.up())
+        pair.eventually("a leader and a replica", lambda: pair.is_replicating)
+    assert not connect(stack)("alarm", "list").strip()
+
+
+@pytest.mark.slow
+def test_an_undeclared_patroni_is_seen_on_disk_and_an_acceptance_needs_no_keys(
+    nodes, project, connect
+):
+    stack = project.running(inventory(nodes, 3))
+    with live_scopes(connect(stack).access(), 1):
+        change_root_password_by_hand(connect(stack))
+        refused(stack, f"Patroni in scope pg-0 its primary, and {UNREAD}", etcd_log_level="warn")
+        stack.edit(etcd_log_level="warn", etcd_accept_demotion=["pg-0"])
+        assert "lets the update go on" in words(stack.preview())
+
+
+@pytest.mark.slow
+def test_without_a_quorum_the_repair_passes_and_the_edit_beside_it_does_not(
+    nodes, project, connect
+):
+    clients = {"etcd_clients": {"pg": {"kind": "patroni", "prefix": "/service/pg-0/"}}}
+    stack = project.running(inventory(nodes, 3, **clients))
+    for position in (1, 2):
+        shell(nodes, nodes.address(position), "systemctl stop etcd")
+    write_hosts(stack, nodes, {1: {}, 2: {"etcd_repair": 1}, 3: {"etcd_repair": 1}}, **clients)
+    refused(stack, "To deal with etcd-2 and etcd-3 first", etcd_snapshot_count=20000)
+    stack.up()
+    connect(stack).assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
