@@ -78,9 +78,7 @@ def find_interruptions(
         endpoints_before(plan),
     )
     seen = judge(view, before).without(view.down)
-    # The repair of a voter that serves is no recovery, and restarts it if its files were edited.
-    repaired = () if steps.is_cure else names_of(each for each in plan.staying if each.repairs)
-    stopping = {*steps.stopping, *filter(stack.run.may_update, repaired)} - view.down
+    stopping = {*steps.stopping}
     staying = [each for name, each in plan.members.items() if name in stopping & {*before}]
     replaced = replaced_members(stack) & {*names_of(staying)}
     moving = tuple(each.name for each in staying if before[each.name] != each.instance.endpoint)
