@@ -132,8 +132,11 @@ class Settings:
     """The validity of a newly generated CA. An existing CA keeps its validity."""
     backup: Backup | None = None
     restore: Restore | None = None
-    safeguard: bool = False
-    """Refuse the removal of members and of the cluster."""
+    safeguard: bool | None = None
+    """Refuse the removal of members and of the cluster.
+
+    None refuses only the removal of the cluster, and only if it is in use.
+    """
     rm_data: bool = True
     """Delete the data of a removed instance."""
     rm_pkg: bool = False

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 
 from etcd_component.advice.text import Text, join
-from etcd_component.model import Cluster
 from etcd_component.plan.members.removals import find_undeclared, group_by_cluster, successor
 from etcd_component.plan.observations import Occupants
 from etcd_component.plan.restore import fence_warnings
@@ -125,14 +124,22 @@ def _name_data(instances: Sequence[InstanceRecord]) -> str:
     return inflect("<its|their> data", instances) + where
 
 
-def announce_safeguards(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterator[str]:
-    """Yield a sentence for each cluster that `etcd_safeguard` begins to protect."""
-    for cluster in clusters:
-        if cluster.settings.safeguard and not previous.cluster(cluster.name).protected:
+def announce_safeguards(plans: Sequence[ClusterPlan]) -> Iterator[str]:
+    """Yield a sentence for each cluster that the update begins to protect."""
+    for plan in plans:
+        cluster, previous = plan.cluster, plan.previous
+        if cluster.settings.safeguard and not previous.protected:
             yield Text(
                 "cluster {name}: {etcd_safeguard} is on; neither a live member nor the cluster"
                 " can be removed after this update",
                 name=cluster.name,
+            )
+        elif plan.settings.blocks_destroy and not previous.blocks_destroy:
+            yield Text(
+                "cluster {name}: a destroy is refused after this update, because the cluster"
+                " {reason}; {etcd_safeguard:false} would allow it",
+                name=cluster.name,
+                reason="is adopted" if plan.adoption else "has clients or users",
             )
 
 

@@ -6,7 +6,7 @@ program reads the state first, to know what an update deletes and what it runs a
 
 import sys
 from bisect import bisect_left
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any
@@ -211,9 +211,17 @@ class LastUpdate:
         """Return whether the engine refuses to delete the step of that logical name."""
         return name in self._protected_commands
 
-    def has_safeguard(self, cluster: str) -> bool:
-        """Return whether `etcd_safeguard` protects a cluster."""
+    def blocks_destroy(self, cluster: str) -> bool:
+        """Return whether the engine refuses to delete a cluster as a whole."""
         return self.is_protected(resource_types.SAFEGUARD, resource_names.safeguard(cluster))
+
+    def has_safeguard(self, cluster: str, members: Iterable[str]) -> bool:
+        """Return whether `etcd_safeguard: true` protects a cluster that has these members.
+
+        The default blocks a destroy too, but protects no member.
+        """
+        joins = (resource_names.of_step(name, "member") for name in members)
+        return self.blocks_destroy(cluster) and any(map(self.protects_command, joins))
 
     def names(self, kind: str, prefix: str = "") -> list[str]:
         """Return the sorted logical names of a type that begin with `prefix`, except steps."""

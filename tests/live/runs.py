@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from dev.driver.run import Outcome
@@ -41,6 +43,27 @@ def assert_refused(outcome, reason):
     assert outcome.status != 0, outcome.text
     assert reason in outcome.text, outcome.text
     assert "Traceback" not in outcome.text, outcome.text
+
+
+def assert_destroy_is_refused(stack):
+    """The engine refuses a destroy without a preview, and deletes only notices that do nothing."""
+    before = stack.state()
+    refused = destroy(stack)
+    assert_refused(refused, "because it is protected")
+    assert_only_notices_differ(stack, before)
+
+
+def assert_only_notices_differ(stack, before, *others):
+    changed = stack.state().changes_since(before).keys() - {*others}
+    assert [name for name in changed if not re.search(r": (a destroy |/data/etcd)", name)] == []
+
+
+def destroy_once_allowed(stack):
+    """Destroy a cluster in use, which is refused until an update has turned the safeguard off."""
+    assert_destroy_is_refused(stack)
+    stack.edit(etcd_safeguard=False)
+    stack.up()
+    stack.destroy()
 
 
 def up(stack: Stack, *argv: str) -> Outcome:

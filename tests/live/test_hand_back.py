@@ -11,6 +11,7 @@ from dev.lab import Lab
 from dev.nodes import foreign
 from tests.live import checks
 from tests.live.conftest import inventory
+from tests.live.runs import assert_destroy_is_refused, assert_refused
 
 pytestmark = [pytest.mark.feature("hand-back"), pytest.mark.slow]
 
@@ -28,6 +29,8 @@ def test_pigsty_gets_back_a_cluster_that_it_can_use(nodes: Lab, project: Project
     for text in (stack.up().text, stack.status().text):
         assert "keep those of Pigsty's PostgreSQL clusters" in " ".join(text.split())
         assert "etcd_unmanaged_access" not in text
+
+    assert_destroy_is_refused(stack)
 
     stack.set_secret("etcd_root_password", NEW_PASSWORD)
     stack.edit(etcd_root_password_generation=2)
@@ -47,6 +50,10 @@ def test_pigsty_gets_back_a_cluster_that_it_can_use(nodes: Lab, project: Project
     assert former.call("auth/user/list")["users"] == ["pg-meta", "root"]
 
     member_ids = former.member_ids()
+    # The safeguard can also be turned off after the members were handed back.
+    assert_refused(stack.attempt("destroy", "--yes"), "the cluster etcd is protected")
+    stack.edit(etcd_safeguard=False)
+    stack.action("up", "--yes")
     destroy = stack.attempt("destroy", "--yes")
     assert destroy.status == 0, destroy.text
     assert "were handed back, and are removed from the state only" in destroy.text

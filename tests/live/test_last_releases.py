@@ -13,6 +13,7 @@ from tests.live.delivery_story import Story
 from tests.live.patroni_pair import client_with_hosts, pair, same_primary
 from tests.live.person import person
 from tests.live.release import SETTINGS, identity, record
+from tests.live.runs import assert_destroy_is_refused
 from tests.live.status import read_status
 
 __all__ = ["pair", "person"]
@@ -88,6 +89,7 @@ def test_only_a_visible_learner_restarts_and_patroni_is_continued(
 
         running = processes(nodes, 4)
         assert stack.up().changed == {}
+        assert_destroy_is_refused(stack)
         assert processes(nodes, 4) == running
 
     pair.run_on_both("systemctl stop patroni")

@@ -9,6 +9,7 @@ from dev.lab.releases import RECOMMENDED
 from dev.nodes.inspection import FIRST, processes, traces
 from tests.live.conftest import inventory
 from tests.live.hosts import names
+from tests.live.runs import destroy_once_allowed
 
 pytestmark = pytest.mark.feature("create", "restore", "destroy")
 
@@ -78,6 +79,6 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     for logged in ("etcd-4-member: ", "(etcd-node backup): exit status 0", ": HTTP 200 after"):
         assert logged in log.read_text()
 
-    stack.destroy()
+    destroy_once_allowed(stack)
     for number in range(FIRST, FIRST + 5):
         assert traces(nodes, number) == []

@@ -122,7 +122,7 @@ def test_learner_rejoin_safeguard_and_lost_machine_are_kept():
     seat = named(deployment, "etcd-2-seat")
     seat["inputs"]["update"] += " \\\n  --reseat 3 \\\n  --learner"
     seat["inputs"]["create"] = f"sudo -n {seat['inputs']['create']}"
-    named(deployment, "etcd-safeguard", "Safeguard")["protect"] = True
+    named(deployment, "etcd-safeguard", "Safeguard")["protect"] = seat["protect"] = True
     named(deployment, "etcd-3", "Instance")["retainOnDelete"] = True
     previous = after(deployment)
     result = previous.result("etcd-2", "member")

@@ -23,8 +23,9 @@ from etcd_component.observe.clients import scopes
 from etcd_component.observe.connections import logins
 from etcd_component.observe.existing_etcd import hand_backs
 from etcd_component.observe.nodes import dependent_units, installed_instances
-from etcd_component.plan.destroy import erased_members
+from etcd_component.plan.destroy import erased_members, running_scopes
 from etcd_component.plan.engine import from_0_1
+from etcd_component.plan.observations import PatroniView
 from etcd_component.preview.dependent_units import warnings
 from etcd_component.preview.removals import describe_leaving, describe_replaced
 from etcd_component.shared.adoption.found import OURS
@@ -82,23 +83,15 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     recover(stack)
     exported = backend.export_state(stack)
     previous, others = from_export(exported), _describe_foreign_resources(exported)
-    if protected := [name for name, each in previous.clusters.items() if each.protected]:
-        raise ReportedError(
-            Text(
-                "the cluster {name} is protected, no changes were made. Set {etcd_safeguard}"
-                " {also} to false, then: {commands}",
-                name=min(protected),
-                also=either("(in a program: safeguard, and protect)", "and `protect`"),
-                commands=_up_and_destroy(stack),
-            )
-        )
+    _refuse_protected(stack, previous)
     if from_0_1.migrating_clusters(previous):
         _refuse_during_migration(stack)
     uninstalls = _read_uninstalls(exported)
     handed_back = hand_backs.observe(previous)
-    readings = _read_patroni_scopes(previous, handed_back)
-    losses = _postgresql_warnings(primaries.describe_planned_destroy, readings)
-    live = primaries.live_names([scope for each in readings.values() for scope in each.scopes])
+    views = _read_patroni_scopes(previous, handed_back)
+    _refuse_running_scopes(previous, views)
+    losses = _postgresql_warnings(primaries.describe_planned_destroy, views)
+    live = primaries.live_names([scope for each in views.values() for scope in each.reading.scopes])
     question = f"Destroy the stack {stack}{live and f', and with it the etcd of {live}'}?"
     removed = describe_leaving(previous, handed_back=handed_back)
     terminal.paragraphs(
@@ -130,10 +123,34 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         _say_what_is_left(previous, failed)
     # Even a failed destroy may have stopped the members. So after a failure, repeat the warnings
     # about PostgreSQL that were shown before the destroy.
-    gone = _postgresql_warnings(primaries.describe_finished_destroy, readings)
+    gone = _postgresql_warnings(primaries.describe_finished_destroy, views)
     if closing := losses if status else gone:
         terminal.paragraphs("", *closing, stream=sys.stderr)
     return status
+
+
+def _refuse_protected(stack: str, previous: StackRecord) -> None:
+    """Raise ReportedError if the engine would refuse to delete a cluster."""
+    for name, record in sorted(previous.clusters.items()):
+        if record.protected:
+            raise ReportedError(
+                Text(
+                    "the cluster {name} is protected, no changes were made. Set {etcd_safeguard}"
+                    " {also} to false, then: {commands}",
+                    name=name,
+                    also=either("(in a program: safeguard, and protect)", "and `protect`"),
+                    commands=_up_and_destroy(stack),
+                )
+            )
+        if record.blocks_destroy:
+            raise ReportedError(
+                Text(
+                    "the cluster {name} is protected, because it has clients or users, or was"
+                    " adopted. No changes were made. Set {etcd_safeguard:false}, then: {commands}",
+                    name=name,
+                    commands=_up_and_destroy(stack),
+                )
+            )
 
 
 def _read_uninstalls(exported: Mapping[str, Any]) -> list[Uninstall]:
@@ -184,16 +201,24 @@ def _say_what_is_left(previous: StackRecord, failed: Mapping[str, tuple[str, str
 
 def _read_patroni_scopes(
     previous: StackRecord, handed_back: Mapping[str, bool]
-) -> dict[str, ScopesReading]:
-    """Read the scopes of each cluster that the destroy stops."""
+) -> dict[str, PatroniView]:
+    """Read the scopes and alarms of each cluster that the destroy stops."""
     records = [each for each in previous.clusters.values() if _stops_members(each, handed_back)]
-    return dict(zip((each.name for each in records), for_each(scopes.read, records), strict=True))
+    views = for_each(partial(scopes.read_view, with_health=True), records)
+    return dict(zip((each.name for each in records), views, strict=True))
+
+
+def _refuse_running_scopes(previous: StackRecord, views: Mapping[str, PatroniView]) -> None:
+    for name, seen in views.items():
+        if text := running_scopes.refusal(previous.cluster(name), seen):
+            raise ReportedError(text)
 
 
 def _postgresql_warnings(
-    words: Callable[[str, ScopesReading], str], readings: Mapping[str, ScopesReading]
+    words: Callable[[str, ScopesReading], str], views: Mapping[str, PatroniView]
 ) -> list[str]:
-    return ["warning: " + text for name, each in readings.items() if (text := words(name, each))]
+    texts = (words(name, seen.reading) for name, seen in views.items())
+    return ["warning: " + text for text in texts if text]
 
 
 def _stops_members(record: ClusterRecord, handed_back: Mapping[str, bool]) -> bool:

@@ -507,8 +507,9 @@ _REMOVAL: Final = (
     Parameter(
         "etcd_safeguard",
         types.BOOLEAN,
-        "Refuse to remove an instance or to destroy the cluster. To remove something, first apply"
-        " `false` in an update of its own.",
+        "`true` refuses to remove an instance or to destroy the cluster, and `false` allows both."
+        " To remove what is protected, first apply `false` in an update of its own.",
+        unset="only a destroy is refused, if the cluster has clients or users, or was adopted",
         example=True,
     ),
     Parameter(

@@ -58,6 +58,7 @@ def refuse_unsafe(plan: StackPlan) -> list[PlanProblem]:
     refused = {error.place for error in errors}
     errors += immutable_fields.refusals(plan.clusters, refused)
     errors += _refuse_protected(previous, clusters, refused, occupants)
+    errors += _refuse_protected_by_default(previous, clusters, refused)
     return errors or [*_refuse_protected_lost(previous, clusters)]
 
 
@@ -261,6 +262,30 @@ def _refuse_protected(
                 ),
             ),
         )
+
+
+def _refuse_protected_by_default(
+    previous: StackRecord, clusters: Sequence[Cluster], refused: set[str]
+) -> Iterable[PlanProblem]:
+    """Refuse to delete a cluster that is in use. Pulumi would refuse that too."""
+    for name in _missing_clusters(previous, clusters):
+        record, place = previous.cluster(name), f"cluster {name}"
+        if record.blocks_destroy and not record.protected and place not in refused:
+            yield PlanProblem(
+                place,
+                Coded(
+                    "deletion-of-cluster-in-use",
+                    "the cluster is missing from the {inventory}, but protected, because it has"
+                    " clients or users, or was adopted",
+                ),
+                by_hand(
+                    Action.UNDO_EDIT,
+                    Text(
+                        "restore the deleted {lines}; to delete the cluster, first set"
+                        " {etcd_safeguard:false} and run {pulumi:up}"
+                    ),
+                ),
+            )
 
 
 def _refuse_protected_lost(

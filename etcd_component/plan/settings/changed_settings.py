@@ -16,13 +16,16 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
     # `protect=True` on the component acts like `etcd_safeguard`. The inventory does not show that
     # option, so take it from the state.
     stays_protected = settings.safeguard or previous.has_protect_option
+    has_default_safeguard = previous.blocks_destroy and not previous.protected
     removals = [each.claim.uninstall_removes for each in installed if each.claim]
     snapshots = {each.final_snapshot for each in installed if each.has_guard and each.removes_data}
     configs = [each.etcd_config for each in applied if each.etcd_config]
     signs_tokens = settings.auth_token == "jwt"  # noqa: S105 - the name of a kind
     had_pigsty_paths = any(each.has_pigsty_paths for each in applied)
     return SettingsPlan(
+        blocks_destroy=_blocks_destroy(previous, settings),
         lifts_safeguard=previous.protected and not stays_protected,
+        lifts_default_safeguard=has_default_safeguard and settings.safeguard is False,
         changes_rm_data=any(each.removes_data != settings.rm_data for each in installed),
         changes_rm_pkg=any(("software" in each) != settings.rm_pkg for each in removals),
         changes_final_snapshot=settings.rm_data and bool(snapshots - {settings.final_snapshot}),
@@ -39,6 +42,13 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> SettingsPlan:
             each.name for each in applied if _has_other_source(each.binary, settings)
         ),
     )
+
+
+def _blocks_destroy(previous: ClusterRecord, settings: Settings) -> bool:
+    """Return `etcd_safeguard`, or else whether the cluster is in use after the update."""
+    if settings.safeguard is not None:
+        return settings.safeguard
+    return bool(settings.clients or settings.users or settings.adopt or previous.adoption.found)
 
 
 def _has_other_checksum(binary: Binary | None, settings: Settings) -> bool:

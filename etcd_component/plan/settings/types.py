@@ -35,7 +35,12 @@ class ProxyPlan:
 class SettingsPlan:
     """The settings that the update changes. The cluster's model has their new values."""
 
+    blocks_destroy: bool
+    """After the update, the engine refuses to delete the cluster."""
     lifts_safeguard: bool
+    """The update ends the protection that `etcd_safeguard: true` gave the members."""
+    lifts_default_safeguard: bool
+    """`etcd_safeguard: false` ends the protection that a cluster in use has by default."""
     changes_rm_data: bool
     changes_rm_pkg: bool
     changes_final_snapshot: bool

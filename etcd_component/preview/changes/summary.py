@@ -111,8 +111,16 @@ def _cluster_changes(plan: ClusterPlan, up_to_date: Collection[str]) -> Iterator
 def _later_effects(plan: ClusterPlan) -> Iterator[str]:
     """Name the changed settings that take effect with a later update."""
     settings = plan.cluster.settings
-    if plan.settings.lifts_safeguard:
+    if plan.settings.lifts_safeguard and plan.settings.blocks_destroy:
+        yield Text(
+            "{etcd_safeguard} no longer protects the members, but a destroy is still refused"
+        )
+    elif plan.settings.lifts_safeguard or plan.settings.lifts_default_safeguard:
         yield Text("{etcd_safeguard} is turned off")
+    elif plan.previous.blocks_destroy and not (
+        plan.previous.protected or plan.settings.blocks_destroy
+    ):
+        yield "without clients and users, a destroy is no longer refused"
     if plan.settings.changes_rm_data:
         yield Text(
             "from now on, the data of removed members is {action} ({etcd_rm_data})",

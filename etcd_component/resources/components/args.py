@@ -523,8 +523,9 @@ class EtcdClusterArgs:
     """Restore the whole cluster from a backup. What was written since the backup is lost; every
     member keeps a copy of its former data. See etcd-cluster help restore."""
     safeguard: bool | None = None
-    """Refuse to remove an instance or to destroy the cluster. To remove something, first apply
-    false in an update of its own. Default: False."""
+    """true refuses to remove an instance or to destroy the cluster, and false allows both. To
+    remove what is protected, first apply false in an update of its own. Default: only a destroy is
+    refused, if the cluster has clients or users, or was adopted."""
     rm_data: bool | None = None
     """Delete the data of an instance that is removed. Default: True."""
     final_snapshot: bool | None = None

@@ -39,7 +39,7 @@ from etcd_component.resources.components.output_types import (
 from etcd_component.resources.components.recorded_outputs import recorded_outputs
 from etcd_component.resources.engine import run, sdk_check
 from etcd_component.resources.engine.declarations import Declarations
-from etcd_component.resources.guards import deletion_barrier, transport_guard
+from etcd_component.resources.guards import deletion_barrier, safeguard, transport_guard
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.resources.review.planning import final_plan
@@ -75,7 +75,7 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
         - `etcd-1-rollout` restarts the member when its configuration has changed.
     - `etcd-access`: enables authentication. The declared roles and users follow it.
     - `etcd-ready`: waits for all steps. It is the attribute `finished`.
-    - `etcd-safeguard`: blocks a destroy while the safeguard is on.
+    - `etcd-safeguard`: blocks a destroy if the safeguard is on, or if the cluster is in use.
 
     Below, `Attribute[A, B]` has type A if `args` is a model, and type B if it is `EtcdClusterArgs`.
     `Always[A]` has type A in both cases.
@@ -197,6 +197,8 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
         opts = prepare_options(self._run, resource_types.CLUSTER, name, opts, has_inputs=has_inputs)
         self._previous = self._run.previous.cluster(name)
         self._is_retained = bool(opts.retain_on_delete)
+        self._descendants: list[pulumi.Resource] = []
+        opts = opts.merge(safeguard.collect(self._descendants))
         super().__init__(resource_types.CLUSTER, name, None, opts)
         sdk_check.require_intercepted(self)
 
@@ -215,6 +217,8 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
     ) -> ClusterResources:
         """Register the certificates, the instances and the users."""
         plan = final_plan(result, model, self._run.previous)
+        # Forget the component itself, and the resources that the program has put below it.
+        self._descendants.clear()
         # Do not wait for a client's server to boot if a member leaves. Pulumi removes members only
         # after the program has ended, so the wait would delay that removal.
         servers = Servers(
@@ -240,7 +244,7 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
 
     def _complete(self, children: ClusterResources, own_review: UpdateReview | None) -> None:
         """Add the guards against deletion, finish the review, and register the outputs."""
-        children.add_safeguard(self.finished)
+        safeguard.register(self, children.plan, self.finished, self._descendants)
         children.add_final_snapshot()
         deletion_barrier.require_finished(self._run, children.plan, children.steps)
         if own_review:

@@ -5,7 +5,8 @@ from typing import Any
 import pulumi
 
 from etcd_component.advice.terms import Terms
-from etcd_component.model import Cluster, deprecated, resource_names
+from etcd_component.model import deprecated, resource_names
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine.placeholders import mask, mask_derived
 from etcd_component.resources.steps import rotation_record
 from etcd_component.resources.steps.cluster_resources import ClusterResources
@@ -22,7 +23,7 @@ def recorded_outputs(children: ClusterResources, *, protect: bool, retain: bool)
         "desired": children.desired.apply(lambda known: mask_derived(str(known), known)),
         **rotation_record.outputs(plan.delivery, children.deliveries.left),
         "backup_key": key and pulumi.Output.secret(mask([key.recipient, key.identity])),
-        "options": _options(model, protect=protect, retain=retain),
+        "options": _options(plan, protect=protect, retain=retain),
     }
     if plan.previous.has_former_outputs:
         outputs[deprecated.SHAPE] = deprecated.RELEASE
@@ -31,16 +32,17 @@ def recorded_outputs(children: ClusterResources, *, protect: bool, retain: bool)
     return outputs
 
 
-def _options(model: Cluster, *, protect: bool, retain: bool) -> dict[str, list[str]]:
+def _options(plan: ClusterPlan, *, protect: bool, retain: bool) -> dict[str, list[str]]:
     """Return the names of the resources with `protect` and with `retainOnDelete`.
 
     `state.reading` reads these lists.
     """
+    model = plan.cluster
     lost = [each.name for each in model.instances if each.lost]
     retained = [model.name, *lost] if retain else lost
-    guarded = [
-        *([model.name] if protect else []),
-        resource_names.safeguard(model.name),
-        *(resource_names.of_step(each.name, "member") for each in model.present),
-    ]
-    return {"protect": guarded if model.settings.safeguard else [], "retainOnDelete": retained}
+    guarded = [model.name] if protect else []
+    if plan.settings.blocks_destroy:
+        guarded.append(resource_names.safeguard(model.name))
+    if model.settings.safeguard:
+        guarded += (resource_names.of_step(each.name, "member") for each in model.present)
+    return {"protect": guarded, "retainOnDelete": retained}

@@ -147,7 +147,7 @@ class Reporter:
         for cluster in clusters:
             if waiting := plan.observed.to_adopt.get(cluster.name):
                 self.info(describe_settings(cluster, waiting), *describe_takeover(cluster, waiting))
-        self.info(*removals.announce_safeguards(plan.previous, clusters))
+        self.info(*removals.announce_safeguards(plan.clusters))
 
     def _describe_changes(
         self, plan: StackPlan, leaving: list[str], drift: DriftObserver | None

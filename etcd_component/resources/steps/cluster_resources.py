@@ -5,7 +5,7 @@ from typing import Any
 
 import pulumi
 
-from etcd_component.model import resource_names, resource_types
+from etcd_component.model import resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.plan.types import ClusterPlan
@@ -64,7 +64,7 @@ class ClusterResources:
         """
         # Prepare credentials and files. Only a member that is down may be restarted here.
         context = create_credentials(parent, plan, patroni, is_retained=is_retained)
-        fenced = fenced_machines.record(context, context.child_options)
+        fenced_machines.record(context, context.child_options)
         nodes = prepare_nodes(context, sources)
         passwords = access.user_passwords(context, context.child_options)
 
@@ -89,7 +89,6 @@ class ClusterResources:
         self.deliveries = deliver_to_clients(context, servers, certificates, granted, placed, steps)
 
         self.plan, self.model, self.servers, self.steps = plan, plan.cluster, servers, steps
-        self._machines = [*nodes.instances.values(), *fenced]
         self._set_outputs(context, certificates, granted)
 
     def _set_outputs(
@@ -112,22 +111,6 @@ class ClusterResources:
         # and users exist, so that a change which the update has not reached yet is not reported as
         # drift.
         self.desired = granted.users_exist.apply(lambda _: cluster_document(self.model))
-
-    def add_safeguard(self, finished: pulumi.Resource) -> None:
-        """Register the resource that the engine refuses to delete while `etcd_safeguard` is true.
-
-        The resource depends on all others, so `pulumi destroy` reaches it first.
-        """
-        # Depend on the clients' certificates too, because a refused destroy still deletes each
-        # resource that no protected resource depends on.
-        guarded = [finished, *self._context.clients.values()]
-        # Depend on the instances only while the safeguard is on. Otherwise the update that turns it
-        # off would wait for the step `guard` of a dead machine, and never unprotect this resource.
-        if self.model.settings.safeguard:
-            guarded += self._machines
-        opts = self._context.protected_options.merge(pulumi.ResourceOptions(depends_on=guarded))
-        name = resource_names.safeguard(self.model.name)
-        pulumi.ComponentResource(resource_types.SAFEGUARD, name, None, opts)
 
     def add_final_snapshot(self) -> None:
         """Register a resource whose name says whether `pulumi destroy` keeps a snapshot.

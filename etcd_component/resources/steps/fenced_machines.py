@@ -9,11 +9,11 @@ from etcd_component.resources.steps.commands import persist_value
 from etcd_component.resources.steps.context import ClusterContext
 
 
-def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Stash]:
+def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> None:
     """Register a Stash for each machine that missed a restore.
 
-    Nothing except an active safeguard may depend on these Stashes. The user forgets a wiped machine
-    with `pulumi state delete`, which refuses a resource that has dependents.
+    Nothing except a protected `Safeguard` may depend on these Stashes. The user forgets a wiped
+    machine with `pulumi state delete`, which refuses a resource that has dependents.
     """
     plan, cluster = context.plan, context.cluster
     stashes = [
@@ -21,8 +21,7 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
         for each in plan.fencing.left_behind
     ]
     if plan.restore_number:
-        stashes.append(context.remember("left-behind", "recorded", ordering.after(stashes, opts)))
-    return stashes
+        context.remember("left-behind", "recorded", ordering.after(stashes, opts))
 
 
 def guard_options(context: ClusterContext) -> list[tuple[str, str]]:

@@ -156,7 +156,9 @@ class Pki(pulumi.ComponentResource):
         name = resource_names.generated_ca(self._cluster.name, number)
         # Protect only the CA that signs, because a CA rotation must be able to delete the other CA.
         signs = number == self._settings.issuer
-        child = pulumi.ResourceOptions(parent=self, protect=self._settings.safeguard and signs)
+        child = pulumi.ResourceOptions(
+            parent=self, protect=bool(self._settings.safeguard and signs)
+        )
         key = _key(name, child)
         # Let a renewal replace a certificate that has expired or is not valid yet; the key stays.
         # Otherwise ignore a changed validity setting, because a new CA certificate would restart

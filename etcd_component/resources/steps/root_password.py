@@ -45,7 +45,7 @@ def root_credentials(
     settings = cluster.settings
     number = settings.root_password_generation
     name = resource_names.root_password(cluster.name, number)
-    protected = opts.merge(pulumi.ResourceOptions(protect=settings.safeguard))
+    protected = opts.merge(pulumi.ResourceOptions(protect=bool(settings.safeguard)))
     begun = owner if plan.is_first else ""
     given = settings.root_password
     if given and plan.is_corrected:

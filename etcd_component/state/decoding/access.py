@@ -5,7 +5,7 @@ that restarts a member if its files have changed.
 """
 
 import json
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from etcd_component.model import ROOT, resource_names, resource_types
 from etcd_component.state.decoding import credential_rotations
@@ -14,7 +14,7 @@ from etcd_component.state.records.access import AccessRecord, Grants
 from etcd_component.state.values import json_object
 
 
-def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecord:
+def read(state: LastUpdate, cluster: str, present: Sequence[str]) -> AccessRecord:
     """Return the record of a cluster's passwords. `present` names the members that are not lost."""
     known = _root_passwords(state, cluster)
     protected = frozenset(
@@ -24,12 +24,12 @@ def read(state: LastUpdate, cluster: str, present: Iterable[str]) -> AccessRecor
     )
     rollouts = [step.stdin or "" for name in present if (step := state.step(name, "rollout"))]
     newest = max(known, default=1)
-    # With `etcd_safeguard` on, the Stash of the current generation is protected. A reverted
+    # With `etcd_safeguard: true`, the Stash of the current generation is protected. A reverted
     # password change leaves the abandoned generation's Stash unprotected for one more update, so
     # ignore an unprotected newest generation. An update that turns the safeguard off also
     # unprotects the Stash, so do not ignore a password that the rollouts have in their input.
     is_in_use = known.get(newest) and any(json.dumps(known[newest]) in each for each in rollouts)
-    if state.has_safeguard(cluster) and newest not in protected and not is_in_use:
+    if state.has_safeguard(cluster, present) and newest not in protected and not is_in_use:
         newest = 0
     applied = _passwords(state, resource_names.authentication(cluster)).get(ROOT, "")
     declared = resource_names.declared_access(cluster)

@@ -52,13 +52,14 @@ def _membership_changes(state: LastUpdate, record: ClusterRecord) -> Iterator[Op
 
     Both kinds of instance lack some of their steps, so only the position in the state tells them
     apart. The engine first lists the resources that the last update registered, which end with the
-    cluster's resource `safeguard`. An instance after that resource was not registered, and so is
-    leaving.
+    cluster's Stash `ready`. An instance after that Stash was not registered, and so is leaving.
 
     If the order is unknown, a member that has left is taken for a joining member. An update that
     does not declare the member then undoes that join.
     """
-    last = state.position(resource_types.SAFEGUARD, resource_names.safeguard(record.name))
+    last = state.position(resource_types.STASH, resource_names.record(record.name, "ready"))
+    if last is None:  # Release 0.2 had no such Stash.
+        last = state.position(resource_types.SAFEGUARD, resource_names.safeguard(record.name))
     for instance in record.installed:
         own = state.position(resource_types.INSTANCE, instance.name)
         if own is None or last is None or own < last:

@@ -48,7 +48,9 @@ class ClusterRecord:
     founders: Sequence[str] | None = None
     """The founding members as `NAME=PEER_URL`; None if not yet recorded, and empty if secret."""
     protected: bool = False
-    """Whether `etcd_safeguard` protects the cluster."""
+    """Whether `etcd_safeguard: true` protects the cluster, its members and its credentials."""
+    blocks_destroy: bool = False
+    """Whether the engine refuses to delete the cluster, by `etcd_safeguard: true` or by default."""
     has_protect_option: bool = False
     """Whether the cluster's component has `protect=True`."""
     has_lost_credentials: bool = False

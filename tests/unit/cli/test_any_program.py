@@ -13,7 +13,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
 from etcd_component.observe.connections import logins, uploads
 from etcd_component.observe.nodes import dependent_units
-from etcd_component.plan.observations import UploadTrial
+from etcd_component.plan.observations import PatroniView, UploadTrial
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.backup import store_arguments
 from etcd_component.shared.patroni.parser import parse_scopes
@@ -49,20 +49,23 @@ _PLAIN = cluster(
     install="package",
     heartbeat_interval=250,
     election_timeout=5000,
+    safeguard=False,
+    accept_demotion=("main", "b"),
 )
 _SECOND = replace(_PLAIN.instances[1], learner=True, client_port=3379, exporter_port=9979)
 MODEL = replace(_PLAIN, instances=(_PLAIN.instances[0], _SECOND))
+UNUSED = PatroniView(ScopesReading())
 
 
 @pytest.fixture(scope="module")
 def recording():
-    return recorded(MODEL, cluster(1, "other", clients=CLIENTS[:1]))
+    return recorded(MODEL, cluster(1, "other", clients=CLIENTS[:1], safeguard=False))
 
 
 @pytest.fixture
 def state(recording, monkeypatch):
     monkeypatch.setattr(dependent_units, "facts_of", lambda *_: None)
-    monkeypatch.setattr(destroy.scopes, "read", lambda _: ScopesReading())
+    monkeypatch.setattr(destroy.scopes, "read_view", lambda *_, **__: UNUSED)
     return state_of(recording, FOREIGN)
 
 
@@ -192,7 +195,9 @@ def test_destroy_names_the_live_scopes_in_its_question(state, capsys, monkeypatc
     readings = {"etcd": ScopesReading(found), "other": ScopesReading(error="no answer")}
     monkeypatch.setattr(destroy, "pulumi", lambda *_, question, **__: asked.append(question))
     monkeypatch.setattr(logins, "problem", lambda login: "")
-    monkeypatch.setattr(destroy.scopes, "read", lambda record: readings[record.name])
+    monkeypatch.setattr(
+        destroy.scopes, "read_view", lambda record, **_: PatroniView(readings[record.name])
+    )
     run("destroy", "prod", "--all", state=state)
     assert asked[0].endswith("and with it the etcd of the running PostgreSQL cluster main?")
     assert "whether Patroni uses cluster other is unknown" in capsys.readouterr().err
@@ -212,6 +217,48 @@ def test_destroy_asks_also_without_a_preview(state, capsys, monkeypatch):
     words = ["destroy", "prod", "--all", "--skip-preview"]
     assert run(*words, state=state) == (1, [])
     assert run(*words, capsys.readouterr().err.split()[-1], state=state)[0] == 0
+
+
+def test_destroy_refuses_a_cluster_in_use_by_default(capsys):
+    state = state_of(recorded(cluster(clients=CLIENTS)))
+    assert run("destroy", "prod", "--yes", state=state) == (1, [])
+    assert (
+        "the cluster etcd is protected, because it has clients or users, or was adopted. No changes"
+        " were made. Set etcd_safeguard: false, then: etcd-cluster up"
+    ) in " ".join(capsys.readouterr().err.split())
+
+
+@pytest.mark.parametrize(
+    ("seen", "is_refused"),
+    [
+        (PatroniView(ScopesReading((scope("c"),))), True),
+        (PatroniView(ScopesReading((scope("c", is_failsafe=True),))), True),
+        (PatroniView(ScopesReading((scope("c", is_paused=True),))), True),
+        (PatroniView(ScopesReading((scope(), scope("c")))), True),
+        (PatroniView(ScopesReading((scope("c"),)), alarms=None), True),
+        (PatroniView(ScopesReading((scope(),))), False),
+        (PatroniView(ScopesReading((scope("c", paused=True),))), False),
+        (PatroniView(ScopesReading((scope("c", servers=()),))), False),
+        (PatroniView(ScopesReading((scope("c"),), is_stale=True)), False),
+        (PatroniView(ScopesReading((scope("c"),)), alarms=("NOSPACE",)), False),
+        (PatroniView(ScopesReading(error="no answer")), False),
+    ],
+)
+def test_destroy_refuses_a_running_scope_that_can_be_paused(
+    state, capsys, monkeypatch, seen, is_refused
+):
+    def read_view(record, *, with_health):
+        return seen if record.name == "etcd" and with_health else UNUSED
+
+    destroyed = []
+    monkeypatch.setattr(destroy, "pulumi", lambda *words, **_: destroyed.append(words) or 0)
+    monkeypatch.setattr(logins, "problem", lambda login: "")
+    monkeypatch.setattr(destroy.scopes, "read_view", read_view)
+    assert run("destroy", "prod", "--yes", "--all", state=state)[0] == is_refused
+    assert bool(destroyed) != is_refused
+    said = " ".join(capsys.readouterr().err.split())
+    assert ("would demote its primary in scope c. No changes were made" in said) == is_refused
+    assert ('set etcd_accept_demotion: ["main", "b", "c"]' in said) == is_refused
 
 
 def test_destroy_refuses_a_protected_cluster_and_reads_the_uninstalls_of_0_2(capsys):
@@ -284,7 +331,8 @@ def test_a_confirmed_destroy_warns_of_patroni_first_and_last(
 ):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(destroy, "_destroy", lambda *_: destroy.terminal.say("PULUMI") or status)
-        patch.setattr(destroy.scopes, "read", lambda _: reading)
+        seen = {"etcd": PatroniView(reading), "other": UNUSED}
+        patch.setattr(destroy.scopes, "read_view", lambda record, **_: seen[record.name])
         patch.setattr(logins, "problem", lambda login: "")
         assert run("destroy", "prod", "--yes", "--all", state=state)[0] == status
     before, after = capsys.readouterr().err.split("PULUMI")

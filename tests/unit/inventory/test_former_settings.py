@@ -66,7 +66,7 @@ def test_it_gets_one_warning(warnings, place, setting, advice):
     [
         (ALL, "version: v3.5.0, admin_ip: 192.0.2.9, region: china, cert_validity: 7300d", ""),
         (ALL, "proxy_env: {no_proxy: 'localhost,mirrors.*', http_proxy: }, ca_create: true", ""),
-        (ALL, "etcd_port: 2379, no_proxy: localhost, dcs_exists: false, dcs_safeguard: no", ""),
+        (ALL, "etcd_port: 2379, no_proxy: localhost, dcs_exists: false", ""),
         (ALL, f"https_proxy: '{PROXY}'", OURS),
         (ALL, f"https_proxy: '{PROXY}'", "https_proxy: ''"),
         (ALL, f"https_proxy: '{PROXY}'", "etcd_install: package, etcd_version: 3.6.16"),

@@ -84,7 +84,7 @@ def test_groups_of_another_cluster_on_the_same_machine_do_not_apply(read: Read) 
           vars: {etcd_cluster: events, etcd_port: 1, etcd_peer_port: 2}
         """
     )
-    assert (etcd.settings.safeguard, events.settings.safeguard) == (False, True)
+    assert (etcd.settings.safeguard, events.settings.safeguard) == (None, True)
     assert (etcd.instances[0].data_dir, etcd.instances[0].client_port) == ("/data/etcd", 2379)
     assert etcd.instances[0].node.login.user == "dba"
 

@@ -65,7 +65,7 @@ def test_defaults_are_those_of_pigsty(cluster: MakeCluster) -> None:
     assert settings.version == releases.newest("3.6")
     assert (settings.election_timeout, settings.heartbeat_interval) == (1000, 100)
     assert (settings.quota_bytes, settings.compaction_retention) == (8 * 1024**3, "24h")
-    assert (settings.safeguard, settings.rm_data, settings.rm_pkg) == (False, True, False)
+    assert (settings.safeguard, settings.rm_data, settings.rm_pkg) == (None, True, False)
     assert settings.root_password is None
     assert settings.archive_url_for("amd64") == (
         f"https://github.com/etcd-io/etcd/releases/download/v{settings.version}"

@@ -46,7 +46,7 @@ def removals(previous: LastUpdate, clusters: list[Cluster]) -> Removals:
     return Removals(
         tuple(refuse_unsafe(stack_plan_of(previous, *clusters))),
         tuple(describe_leaving(stack_of(previous), stack_plan_of(previous, *clusters).clusters)),
-        tuple(announce_safeguards(stack_of(previous), clusters)),
+        tuple(announce_safeguards(stack_plan_of(previous, *clusters).clusters)),
     )
 
 

@@ -50,7 +50,7 @@ class Steps:
             defer=[self.name("backup-first")] if model.name in plan.backup_first.deferred else [],
             format_record=context.format_record,
         )
-        self.is_protected = self.cluster.settings.safeguard and not model.lost
+        self.is_protected = bool(self.cluster.settings.safeguard) and not model.lost
         self.subject = context.owner.apply(
             lambda owner: ("--cluster", model.cluster, "--name", model.name, "--owner", owner)
         )

@@ -46,7 +46,7 @@ def create_credentials(
     cluster = plan.cluster
     # Do not inherit `protect`, which would also forbid renewals and the removal of users.
     child = pulumi.ResourceOptions(parent=parent, protect=False)
-    protected = pulumi.ResourceOptions(parent=parent, protect=cluster.settings.safeguard)
+    protected = pulumi.ResourceOptions(parent=parent, protect=bool(cluster.settings.safeguard))
     format_record = transport.record_format(parent, cluster.name, cluster.transport)
     # The clients come before the CAs, whose revocation list needs their serial numbers.
     clients = {

@@ -253,7 +253,7 @@ def test_a_half_done_update_does_not_excuse_a_new_edit(after):
     ],
 )
 def test_a_cluster_with_a_live_scope_is_not_deleted(model, seen, is_refused):
-    stack = stack_plan_of(after_update_to(model))
+    stack = stack_plan_of(after_update_to(setting(safeguard=False)(model)))
     stack = having_seen(stack, patroni={"etcd": PatroniView(ScopesReading((seen,)))})
     for stage in (CheckStage.EDIT, CheckStage.DROPPED):
         assert [*run_stages(stack, stage).refusals] == [
