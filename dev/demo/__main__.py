@@ -1,12 +1,17 @@
 """The steps that scripts/lab.sh takes: `python -m dev.demo STEP LAB STACK_FILE`."""
 
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 from dev.clients.patroni import LINK, PATRONI, Pair
 from dev.clients.patroni_layouts import DIRECTORY
 from dev.demo import stack_file
 from dev.lab import Lab, LabError
+from etcd_component.model import resource_types
+from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend
+from etcd_component.state.decoding.stack import from_export
 
 _NEXT = """
 Patroni and PostgreSQL are on {first} and {second}. To see them, type:
@@ -71,6 +76,22 @@ def explain(pair: Pair, file: Path) -> None:
     _say(_NEXT.format(first=first, second=second, stack=stack, file=file, configuration=PATRONI))
 
 
+def release(pair: Pair, file: Path) -> None:
+    """Pause Patroni before a destroy, and print the URNs that are protected only by default."""
+    stack = file.stem.removeprefix("Pulumi.")
+    exported = backend.export_state(stack, secrets=False)
+    if any(each.protected for each in from_export(exported).clusters.values()):
+        return
+    for each in exported["deployment"].get("resources") or ():
+        if each["type"] == resource_types.SAFEGUARD and each.get("protect"):
+            print(each["urn"])
+    if {*pair.numbers} <= {node.number for node in pair.lab.nodes()} and pair.members():
+        _say("Patroni: pausing, because it loses its etcd")
+        # It may be paused already, or etcd may take no writes. A destroy accepts both.
+        with suppress(LabError):
+            pair.patronictl("pause", "--wait")
+
+
 def remove(pair: Pair, _: Path) -> None:
     """Delete the servers with their databases."""
     for node in pair.lab.nodes():
@@ -80,10 +101,12 @@ def remove(pair: Pair, _: Path) -> None:
 
 def main(step: str, lab: str, file: str) -> int:
     """Take one step; return the exit status."""
-    steps = {each.__name__: each for each in (declare, undeclare, boot, start, explain, remove)}
+    functions = (declare, undeclare, boot, start, explain, release, remove)
+    steps = {each.__name__: each for each in functions}
     try:
         steps[step](Pair(Lab.named(lab, say=_say), stack_file.NUMBERS), Path(file))
-    except (LabError, AssertionError) as error:  # `Pair` asserts that Patroni starts in time.
+    # `Pair` asserts that Patroni starts in time.
+    except (LabError, AssertionError, ReportedError) as error:
         _say(str(error))
         return 1
     except KeyboardInterrupt:

@@ -17,7 +17,7 @@ _USER = "tool+cert"
 _UNMANAGED = f"not in the inventory: user {_USER}"
 _CLIENTS = {"tool": {"kind": "generic", "prefix": "/tool/", "login": "certificate"}}
 PREPARED = {"etcd_cert_logins": "prepare"}
-ALLOWED = {"etcd_cert_logins": True, "etcd_clients": _CLIENTS}
+ALLOWED = {"etcd_cert_logins": True, "etcd_clients": _CLIENTS, "etcd_safeguard": False}
 _ROTATION: tuple[Variables, ...] = (
     {**PREPARED, "etcd_ca_trusted": [1, 2], "etcd_ca_signing": 1},
     {"etcd_ca_signing": 2},

@@ -154,7 +154,7 @@ class Runner:
         )
         site.former_ca = former.ca_cert
         site.stack.set_secret("etcd_ca_key", former.ca_key)
-        scene.story.inventories = [FIRST.using(etcd_adopt=former.cluster_id)]
+        scene.story.inventories = [FIRST.using(etcd_adopt=former.cluster_id, etcd_safeguard=False)]
         scene.story.is_foreign = True
         self._take_snapshot("foreign")
 

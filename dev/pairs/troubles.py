@@ -100,6 +100,7 @@ def _lose_state(scene: Scene) -> None:
         "etcd_cluster": "etcd",
         "etcd_quota": scene.cluster.variables["etcd_quota"],
         "etcd_adopt": f"{cluster_id:x}",
+        "etcd_safeguard": False,
         **({"etcd_pigsty_paths": True} if story.is_foreign else {}),
         **(cert_logins.ALLOWED if _has_cert_logins(scene, seqs) else {}),
     }

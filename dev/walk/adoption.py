@@ -50,6 +50,8 @@ def lose_state(site: Site, cluster: Cluster) -> Cluster:
     )
     if site.shell(node, "find /etc/etcd -maxdepth 1 -name server.key"):
         cluster = cluster.using(etcd_pigsty_paths=True)
+    if cluster.is_guarded_by_default:  # Otherwise its destroy would not reach the nodes.
+        site.stack.pulumi("state", "unprotect", "--all", "--yes")
     site.replace_stack()
     return cluster.using(etcd_revoked=[f"{each.serial_number:x}" for each in revoked] or None)
 

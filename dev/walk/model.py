@@ -112,6 +112,11 @@ class Cluster:
         return bool(self.variables.get("etcd_safeguard"))
 
     @property
+    def is_guarded_by_default(self) -> bool:
+        """Whether a destroy is refused only because the cluster has clients."""
+        return "etcd_safeguard" not in self.variables
+
+    @property
     def has_patroni(self) -> bool:
         """Whether it serves Patroni on `SERVERS`, and is managed over OpenSSH with sudo."""
         return PATRONI in self.variables.get("etcd_clients", {})

@@ -186,6 +186,8 @@ def lose_the_first_member(nodes: Lab, stack: Stack, connect: Connect) -> None:
     # Destroy works without quorum, when no member can be removed any more.
     for seq in (4, 5):
         shell(nodes, FIRST + seq - 1, "systemctl stop etcd")
+    stack.edit(etcd_safeguard=False)
+    stack.up()
     assert stack.destroy().counts["deleted"] > 0
 
 

@@ -42,7 +42,11 @@ def test_a_search_skips_nothing_or_each_command_says_so(nodes, project, connect)
     assert "resets the TCP connections" in preview
     assert f"can connect afterwards ({SKIPPED})" in words(stack.up())
     with live_scopes(access, 1):
-        stack.edit(etcd_clients={"app": {"kind": "generic", "prefix": "/app/"}})
+        stack.edit(
+            etcd_clients={"app": {"kind": "generic", "prefix": "/app/"}},
+            etcd_safeguard=False,
+            etcd_accept_demotion=["pg-0"],
+        )
         assert f"Other PostgreSQL clusters may exist: {SKIPPED}" in words(stack.up())
         destroyed = words(stack.attempt("destroy", "--yes", "--skip-preview"))
     assert SKIPPED in destroyed

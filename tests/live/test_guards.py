@@ -16,7 +16,11 @@ __all__ = ["without_review"]
 
 pytestmark = pytest.mark.feature("guards")
 
-SETTINGS = {"etcd_backup": True, "etcd_clients": {"pg": {"kind": "patroni", "prefix": "/pg/"}}}
+SETTINGS = {
+    "etcd_backup": True,
+    "etcd_safeguard": False,
+    "etcd_clients": {"pg": {"kind": "patroni", "prefix": "/pg/"}},
+}
 
 
 @pytest.mark.core

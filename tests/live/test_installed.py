@@ -30,6 +30,7 @@ EtcdCluster(
         clients={{"pg": {{"kind": "patroni", "prefix": "/pg/"}}}},
         backup={{"passphrase": pulumi.Output.secret("{PASSPHRASE}")}},
         rm_pkg=True,
+        safeguard=False,
     ),
     pulumi.ResourceOptions(parent=pulumi.ComponentResource("my:index:Site", "site")),
 )

@@ -113,7 +113,8 @@ def test_a_removal_reaches_members_that_were_down_or_join_later(nodes, project, 
 
 def test_a_refused_destroy_and_a_targeted_removal_forget_no_certificate(nodes, project, client_of):
     clients = {"tool": TOOL, "gone": TOOL}
-    stack = project.stack(inventory(nodes, 1, etcd_cert_logins=True, etcd_clients=clients))
+    variables = {"etcd_cert_logins": True, "etcd_clients": clients, "etcd_safeguard": False}
+    stack = project.stack(inventory(nodes, 1, **variables))
     stack.up()
     former = [client_of(stack, name) for name in clients]
     stack.edit(etcd_clients={"tool": TOOL})

@@ -11,7 +11,7 @@ from tests.live.adoptions import inspected
 from tests.live.conftest import inventory
 from tests.live.data import back_up, keys
 from tests.live.hosts import names
-from tests.live.runs import words
+from tests.live.runs import destroy_once_allowed, words
 
 pytestmark = [pytest.mark.feature("lost-state"), pytest.mark.slow]
 
@@ -140,5 +140,5 @@ def test_unfinished_adoption_is_given_up_and_root_is_reset_without_backups(nodes
     stack.up()
     connect(stack).assert_one_healthy_cluster("etcd-2")
     assert keys(connect(stack)) == ["/kept"]
-    stack.destroy()
+    destroy_once_allowed(stack)
     assert traces(nodes, FIRST) == ["/opt/etcd"]

@@ -78,7 +78,7 @@ def test_cluster_is_continued_shrunk_restored_and_destroyed(nodes, project, conn
     assert processes(nodes, 2) == running
     assert traces(nodes, FIRST + 2) == []
 
-    stack.edit(etcd_restore={"from": backup, "number": 1})
+    stack.edit(etcd_restore={"from": backup, "number": 1}, etcd_safeguard=False)
     stack.up()
     assert keys(connect(stack)) == ["/pg/main/before", "/tool/before"]
     assert connect(stack).leader() == "etcd-2"

@@ -53,7 +53,7 @@ def test_cluster_is_continued_shrunk_restored_and_destroyed(nodes, project, conn
 
     stack.edit(etcd_safeguard=False)
     stack.up()
-    write_hosts(stack, nodes, {1: {}, 2: {}}, **VARIABLES)
+    write_hosts(stack, nodes, {1: {}, 2: {}}, etcd_safeguard=False, **VARIABLES)
     stack.up()
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2)) == cluster_id
     assert processes(nodes, 2) == before[0][:2]

@@ -52,7 +52,7 @@ def test_cluster_is_continued_shrunk_restored_and_destroyed(nodes, project, conn
 
     stack.edit(etcd_safeguard=False)
     stack.up()
-    write_hosts(stack, nodes, {1: {}, 2: {}}, **VARIABLES)
+    write_hosts(stack, nodes, {1: {}, 2: {}}, etcd_safeguard=False, **VARIABLES)
     stack.up()
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2)) == cluster_id
     assert processes(nodes, 2) == before[0][:2]
@@ -71,7 +71,7 @@ def test_cluster_is_continued_shrunk_restored_and_destroyed(nodes, project, conn
 def test_kept_data_of_the_release_and_of_a_person_is_restored_and_only_ours_deleted(
     nodes, project, connect
 ):
-    stack = project.stack(inventory(nodes, 1, **SETTINGS))
+    stack = project.stack(inventory(nodes, 1, etcd_safeguard=False, **SETTINGS))
     old = with_release(stack, "0.6")
     old.up()
     connect(stack)("put", "/before", "1")

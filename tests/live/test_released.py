@@ -51,7 +51,7 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     stack.edit(etcd_safeguard=False)
     stack.up()
     assert identity(nodes, stack) == before
-    write_hosts(stack, nodes, {1: {}, 2: {}}, **SETTINGS)
+    write_hosts(stack, nodes, {1: {}, 2: {}}, etcd_safeguard=False, **SETTINGS)
     stack.up()
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2)) == cluster_id
     assert traces(nodes, FIRST + 2) == []
@@ -101,7 +101,7 @@ def test_cluster_of_release_0_3_is_continued_shrunk_restored_and_destroyed(
 
     stack.edit(etcd_safeguard=False)
     stack.up()
-    write_hosts(stack, nodes, {1: {}, 2: {}}, **settings)
+    write_hosts(stack, nodes, {1: {}, 2: {}}, etcd_safeguard=False, **settings)
     stack.up()
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2)) == cluster_id
     assert processes(nodes, 2) == before[0][:2]

@@ -25,7 +25,7 @@ def client(nodes, *servers, **fields):
 
 def test_a_removal_and_a_destroy_connect_to_no_server(nodes, project):
     clients = {"app": client(nodes, KEPT, DROPPED)}
-    stack = project.stack(inventory(nodes, 1, etcd_clients=clients))
+    stack = project.stack(inventory(nodes, 1, etcd_clients=clients, etcd_safeguard=False))
     stack.up()
     kept, dropped = seen_on(nodes, KEPT), seen_on(nodes, DROPPED)
 
@@ -45,7 +45,8 @@ def test_a_removal_and_a_destroy_connect_to_no_server(nodes, project):
 
 
 def test_a_server_that_hangs_fails_no_restart_and_no_destroy(nodes, project):
-    stack = project.stack(inventory(nodes, 1, etcd_clients={"app": client(nodes, KEPT)}))
+    clients = {"app": client(nodes, KEPT)}
+    stack = project.stack(inventory(nodes, 1, etcd_clients=clients, etcd_safeguard=False))
     stack.environment |= REAL_EXPORT
     stack.up()
     before, password = process(nodes, FIRST, "etcd"), stack.output("user_passwords")["app"]

@@ -32,7 +32,9 @@ def take_log(lab, number):
 @pytest.mark.parametrize("transport", ["openssh", "builtin"])
 def test_the_life_of_a_cluster_leaves_no_secret_in_the_log(nodes, project, transport):
     app = {"kind": "generic", "prefix": "/a/", "hosts": [nodes.address(1)], "owner": "root"}
-    declared = inventory(nodes, 1, etcd_clients={"app": app}, etcd_backup=True)
+    declared = inventory(
+        nodes, 1, etcd_clients={"app": app}, etcd_backup=True, etcd_safeguard=False
+    )
     stack = project.stack({"sshUser": "admin", "sshTransport": transport} | declared)
     in_manual = documented.sudo_exemption()
 

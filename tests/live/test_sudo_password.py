@@ -34,7 +34,9 @@ def test_the_life_of_a_cluster(nodes, project, person, connect, tmp_path):
     for number in SUDO, NO_PASSWORD:
         shell(nodes, number, "echo Defaults log_input, log_output >>/etc/sudoers.d/admin")
     app = {"kind": "generic", "prefix": "/a/", "hosts": [address(SERVER)], "owner": "root"}
-    declared = inventory(nodes, 3, etcd_clients={"app": app}, etcd_rm_pkg=True)
+    declared = inventory(
+        nodes, 3, etcd_clients={"app": app}, etcd_rm_pkg=True, etcd_safeguard=False
+    )
     stack = stack_of(project, person, declared)
 
     def give(*wrong):

@@ -202,6 +202,8 @@ def test_the_monitor_an_archive_and_a_clients_server_switch_too(
         assert_unchanged(stack.up())
         stack.action("status")
     switch(stack, "openssh")
+    stack.edit(etcd_safeguard=False)
+    assert_unchanged(stack.up())
     stack.destroy()
     assert urns(stack) == set()
 

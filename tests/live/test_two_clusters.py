@@ -56,8 +56,10 @@ def test_each_of_two_clusters_is_selected_by_name_and_no_secret_is_printed(
     nodes: Lab, project: Project, etcdctl: Path
 ) -> None:
     clients = {"tool": {"kind": "generic", "prefix": "/tool/"}}
-    first = group("etcd", [nodes.address(0)], etcd_clients=clients)
-    second = group("other", [nodes.address(1), nodes.address(2)], etcd_clients=clients)
+    first = group("etcd", [nodes.address(0)], etcd_clients=clients, etcd_safeguard=False)
+    second = group(
+        "other", [nodes.address(1), nodes.address(2)], etcd_clients=clients, etcd_safeguard=False
+    )
     stack = project.stack({"inventory": {"etcd": first}})
     stack.up()
     alone = stack.output("endpoints", "etcd")

@@ -39,6 +39,12 @@ def update_one(site: Site, _before: Cluster, after: Cluster, urn: str) -> Cluste
 
 def destroy_one(site: Site, before: Cluster, after: Cluster, seq: int, urn: str) -> Cluster:
     """Run `pulumi destroy --target URN --target-dependents`; only the member `seq` may leave."""
+    if before.is_guarded_by_default:
+        is_refused(site.run("destroy", "--target", urn, "--target-dependents"), "protect")
+        site.write(before.using(etcd_safeguard=False))
+        if (lifted := site.up()).status:
+            raise Violation("lifted safeguard", lifted.text)
+        site.write(after)
     uninstalls = not (before.guarded or urn.endswith("-member"))
     with remains.removing(site, before, [seq] if uninstalls else []):
         outcome = site.run("destroy", "--target", urn, "--target-dependents")

@@ -124,7 +124,11 @@ class Destroy(Operation):
         if cluster.dead or cluster.learners or cluster.has_patroni:
             return None
         return Plan(
-            cluster.using(etcd_rm_data=not arguments["keep_data"], etcd_restore=None),
+            cluster.using(
+                etcd_safeguard=cluster.guarded,
+                etcd_rm_data=not arguments["keep_data"],
+                etcd_restore=None,
+            ),
             refused="safeguard" if cluster.guarded else "",
             destroys=True,
             revives=arguments.get("revive", False),
