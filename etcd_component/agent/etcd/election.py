@@ -22,10 +22,19 @@ An election takes up to two election timeouts, and may have to be repeated.
 """
 
 
+def voter_client_urls(members: Iterable[Member]) -> set[str]:
+    """Return the client URLs of the members that can tell whether there is a leader.
+
+    A voter that misses its leader forgets it, and calls an election. A learner calls none, so it
+    keeps reporting a leader that is dead or out of its reach.
+    """
+    return {member.client_url for member in members if member.is_voter and member.started}
+
+
 def finds_leader(
     client: EtcdClient, client_urls: Collection[str], members: Iterable[Member]
 ) -> bool:
-    """Return whether a member at one of these URLs has a leader, now or after an election.
+    """Return whether a voter at one of these URLs has a leader, now or after an election.
 
     This waits only if a quorum of the voters among `members` answers.
     """

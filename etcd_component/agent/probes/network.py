@@ -113,11 +113,14 @@ def _with_own_view(
     if target.is_preflight or not any(blocked):
         return network
     metrics = client.metrics(target.client_url, _OWN_SECONDS)
-    if all(blocked) and not metric_in(metrics, "etcd_server_has_leader"):
+    active = re.findall(r'\netcd_network_active_peers{.*Remote="(\w+)"} [1-9]', metrics)
+    # A learner keeps reporting the leader that it has lost, so ask for its connections instead.
+    is_learner = any(each.is_learner and each.name == target.name for each in listed)
+    is_in_touch = bool(active) if is_learner else metric_in(metrics, "etcd_server_has_leader")
+    if all(blocked) and not is_in_touch:
         is_here = {*network.addresses} & {*host.own_addresses()}
         lacks_address = not (is_here or client.is_forwarded(target.peer_url))
         return replace(network, is_isolated=True, lacks_address=lacks_address)
-    active = re.findall(r'\netcd_network_active_peers{.*Remote="(\w+)"} [1-9]', metrics)
     connected = (each.label for each in listed if f"{each.id:x}" in active)
     return replace(network, connected=tuple(connected))
 

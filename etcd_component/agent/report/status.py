@@ -13,7 +13,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.backup import report
 from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.defrag import report as defrag_report
-from etcd_component.agent.etcd import peers
+from etcd_component.agent.etcd import election, peers
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.fence import record
 from etcd_component.agent.member.checks import divergence, next_start, split_brain
@@ -243,7 +243,10 @@ def _describe_members(put: _Put, instance: Instance, client: EtcdClient) -> bool
     put("members   ID               role    state")
     for member, state in zip(members, seen):
         put(format_row(state, is_own=member.is_at(instance.peer_urls)))
-    follows = client.has_leader(instance.client_url)
+    own = instance.find_own_entry(tuple(members))
+    is_learner = own is not None and own.is_learner
+    asked = election.voter_client_urls(members) if is_learner else {instance.client_url}
+    follows = any(for_each(client.has_leader, sorted(asked)))
     put(f"quorum      {describe_quorum(seen, follows=follows)}")
     voters = [state for state in seen if state.is_voter]
     return follows and sum(not voter.error for voter in voters) >= quorum(len(voters))
@@ -268,7 +271,7 @@ def format_row(member: ObservedMember, *, is_own: bool) -> str:
 
 
 def describe_quorum(seen: Sequence[ObservedMember], *, follows: bool) -> str:
-    """Describe the health of the quorum. `follows` is whether this member has a leader."""
+    """Describe the health of the quorum. `follows` is whether a voter reports a leader."""
     voters = [state for state in seen if state.is_voter]
     up = sum(not voter.error for voter in voters)
     leaders = [state.name for state in seen if state.is_leader]

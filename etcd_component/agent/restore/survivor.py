@@ -45,7 +45,7 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
     if not (missed_restore or record.known_replacement(instance, state)):
         _refuse_with_leader(instance, client)
         _refuse_if_peer_is_newer(instance, client, record.peers(instance))
-    elif not client.has_leader(instance.client_url):
+    elif not any(map(client.has_leader, _own_voter_url(instance, client))):
         own, answers = wal.cluster_id(instance.data), check.Poll(client).ask(record.peers(instance))
         _refuse_if_peer_is_newer(
             instance, client, [peer for peer in answers if answers[peer].cluster_id == own]
@@ -76,6 +76,12 @@ def _start(instance: Instance, client: EtcdClient) -> None:
             return
 
 
+def _own_voter_url(instance: Instance, client: EtcdClient) -> set[str]:
+    """Return this member's client URL, or nothing if the member is a learner."""
+    own = instance.find_own_entry(client.members_or_none(instance.peer_url) or ())
+    return set() if own and own.is_learner else {instance.client_url}
+
+
 def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
     """Raise Refusal if the cluster has a leader.
 
@@ -84,8 +90,8 @@ def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
     """
     peer_urls = (instance.peer_url, *(peer.url for peer in record.peers(instance)))
     lists = [members for url in peer_urls if (members := client.members_or_none(url))]
-    urls = {member.client_url for members in lists for member in members if member.started}
-    if election.finds_leader(client, sorted({instance.client_url, *urls}), next(iter(lists), ())):
+    urls = _own_voter_url(instance, client).union(*map(election.voter_client_urls, lists))
+    if election.finds_leader(client, sorted(urls), next(iter(lists), ())):
         refuse(
             Text(
                 "the cluster has a leader, so it has its quorum and needs no restore from {name}."

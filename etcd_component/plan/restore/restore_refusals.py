@@ -91,6 +91,21 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[PlanProb
             ),
             by_hand(Action.DECIDE, f"choose one of {join_words(present)}"),
         )
+    # etcd cannot demote a voter, so the update would fail after it has replaced the data.
+    if any(each.name == wanted.survivor and each.learner for each in plan.cluster.present):
+        yield PlanProblem(
+            plan.place,
+            Coded(
+                "restore-survivor-is-learner",
+                "{etcd_restore}: {survivor} is declared as a learner, but would be the first voter"
+                " of the restored cluster",
+                survivor=wanted.survivor,
+            ),
+            Remedy(
+                "delete its {etcd_learner}",
+                edit=Edit("etcd_learner", EditKind.DELETE, wanted.survivor),
+            ),
+        )
 
 
 def _refuse_used_number(plan: ClusterPlan) -> Iterator[PlanProblem]:

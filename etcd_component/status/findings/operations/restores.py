@@ -103,7 +103,10 @@ def report_former_cluster(observation: Observation, missed: list[str]) -> Iterat
     )
     on_each = {f"on{index}": Command(stop, node or "") for index, node in enumerate(nodes)}
     fix = Remedy("run {on0} there", **on_each)
-    if any(status.has_leader for _, _, status in running):
+    # A learner keeps reporting the leader that it has lost, so it must also read through a quorum.
+    if any(
+        status.has_leader and (status.healthy or not status.is_learner) for _, _, status in running
+    ):
         yield StatusFinding(
             TWO_CLUSTERS,
             "two clusters accept the same credentials: the one from before the restore takes"

@@ -127,6 +127,27 @@ def test_no_election_is_awaited_without_a_quorum(instance, members, tmp_path, mo
     assert copy(instance, members, tmp_path, monkeypatch) == "data"
 
 
+@pytest.mark.parametrize("learner", [1, 2], ids=["the survivor", "another member"])
+@pytest.mark.parametrize("voter_has_leader", [False, True])
+def test_only_voters_tell_whether_there_is_a_leader(
+    instance, tmp_path, monkeypatch, learner, voter_has_leader
+):
+    """A learner keeps reporting its dead leader."""
+    hosts = {seq: f"https://10.0.0.{seq}" for seq in (1, 2, 3, 4)}
+    listed = tuple(
+        Member(seq, f"etcd-{seq}", (f"{host}:2380",), (f"{host}:2379",), seq == learner)
+        for seq, host in hosts.items()
+    )
+    members = Members(own=7, other=7)
+    members.members_or_none = lambda url: listed if url in {OWN, OTHER} else None
+    members.has_leader = lambda url: voter_has_leader or url.startswith(hosts[learner])
+    if voter_has_leader:
+        with pytest.raises(Refusal, match="the cluster has a leader"):
+            copy(instance, members, tmp_path, monkeypatch)
+    else:
+        assert copy(instance, members, tmp_path, monkeypatch) == "data"
+
+
 def test_a_quorum_that_elects_no_leader_is_no_objection(instance, tmp_path, monkeypatch):
     monkeypatch.setattr(election, "_SECONDS", 0.01)
     assert copy(instance, electing(3), tmp_path, monkeypatch) == "data"

@@ -59,6 +59,21 @@ def test_an_unsafe_restore_is_refused(three: LastUpdate) -> None:
     assert early.remedy == "delete rm_former_data, and set it once restore 1 is done"
 
 
+def test_a_learner_is_the_survivor_only_if_it_is_declared_as_a_voter():
+    def with_learner(model):
+        *voters, last = model.instances
+        return dataclasses.replace(
+            model, instances=(*voters, dataclasses.replace(last, learner=True))
+        )
+
+    previous = state_after(recorded(with_learner(cluster(4, backup=Backup()))))
+    as_voter = cluster_with_restore(Restore(1, survivor="etcd-4"), lost=(1, 2), size=4)
+    (refusal,) = of_restore(previous, with_learner(as_voter))
+    assert refusal == Code("restore-survivor-is-learner", survivor="etcd-4")
+    assert str(refusal).endswith("first voter of the restored cluster; delete its etcd_learner")
+    assert of_restore(previous, as_voter) == ()
+
+
 def test_the_words_for_an_unknown_survivor(three: LastUpdate) -> None:
     (error,) = of_restore(three, cluster_with_restore(Restore(1, survivor="etcd-9")))
     assert str(error) == (

@@ -38,6 +38,12 @@ def test_a_running_former_member_is_a_problem(well, leads, key):
     assert "etcd-9 (10.10.10.18)" in report.findings[0].message
 
 
+@pytest.mark.parametrize(("healthy", "key"), [(True, "two-clusters"), (False, "former-member")])
+def test_a_former_learner_does_not_prove_a_leader_by_reporting_one(well, healthy, key):
+    learner = answering(id=99, has_leader=True, is_learner=True, healthy=healthy)
+    assert [each.key for each in analyze(replace(well, former={OLD: learner})).findings] == [key]
+
+
 @pytest.mark.parametrize(("answering", "found"), [(99, [OLD]), (5, [])])
 def test_nodes_remember_former_members_by_their_ids(well, monkeypatch, answering, found):
     monkeypatch.setattr(members, "query_member", lambda *_: ObservedMember(id=answering, error=""))
