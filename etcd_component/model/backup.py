@@ -111,3 +111,5 @@ class Restore:
     """The highest restore number that any node reports as done; 0 if `done_on` is empty."""
     scopes: tuple[str, ...] = ()
     """The prefixes of Patroni's scopes in the current data and in the data to restore."""
+    current_scopes: tuple[str, ...] | None = None
+    """Those of `scopes` that are in the current data; None unless most voters still have data."""

@@ -73,7 +73,9 @@ def _add_scope_findings(row: ScopeRow, view: PostgresView) -> ScopeRow:
         # advise deleting its keys.
         retire = NO_REMEDY if view.access.writers(scope.prefix) else outage.alternative
         found[found.index(outage)] = replace(outage, remedy=NO_REMEDY, alternative=retire)
-    may_run = scope.has_pause or (leaders.is_cut_off(scope, view) and scope.is_failsafe)
+    # The keys of a held scope may lack the configuration, and so do not show the failsafe mode.
+    may_be_failsafe = scope.is_failsafe or scope.prefix in view.reading.held
+    may_run = scope.has_pause or (leaders.is_cut_off(scope, view) and may_be_failsafe)
     has_primary = None if outage and may_run else not outage
     return replace(row, findings=tuple(found), has_primary=has_primary)
 

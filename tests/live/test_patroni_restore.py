@@ -174,21 +174,24 @@ def test_a_synchronous_primary_without_a_pause_outlasts_a_restore_and_its_undoin
 
 
 @pytest.mark.slow
-def test_patroni_elects_its_primary_after_the_loss_of_the_quorum(
+def test_the_primary_that_is_named_after_the_loss_of_the_quorum_keeps_its_config(
     pair, nodes, stack, connect, tmp_path
 ):
     """Afterwards, the commands of the manual bring back the old configuration."""
     configure(pair, "maximum_lag_on_failover=7000000")
+    leader = pair.leader
     with writing_rows(pair):
         nodes.kill(FIRST)
         nodes.kill(FIRST + 1)
         pair.eventually("demotion", lambda: pair.leader is None)
         restore = {"from": "etcd-3", "number": 1}
         write_hosts(stack, nodes, {1: LOST, 2: LOST, 3: {}}, etcd_restore=restore, **VARIABLES)
-        assert "Too few voters are left to confirm" in stack.up().text
+        assert "election is held in /pg/main/" in " ".join(stack.up().text.split())
+        pair.wait_for_contact()
+        pair.patronictl("failover", "--candidate", leader, "--force")
         pair.eventually("a leader and a replica", lambda: pair.is_replicating)
     assert "by acquiring session lock" in pair.journals(200)
-    assert "7000000" in value(connect(stack), "/pg/main/config")
+    pair.eventually("the config", lambda: "7000000" in value(connect(stack), "/pg/main/config"))
 
     recipe, command = documented.old_patroni_config()
     password = stack.shell_variables(f". {tmp_path}/pg-main/etcdctl.env")["ETCDCTL_PASSWORD"]

@@ -174,7 +174,7 @@ def test_interrupted_restore_can_be_finished_or_abandoned(
         stack.up()
         assert revision(connect(stack)) > last
         assert last in replaced_revisions(nodes)
-        assert keys(connect(stack)) == ["/before", "/pg/initialize"]
+        assert keys(connect(stack)) == ["/before", "/pg/initialize", "/pg/status"]
         assert connect(stack)("get", "/pg/initialize").endswith(f"0000{number}")
         connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     assert stack.up().changed == {}
@@ -290,7 +290,7 @@ def test_new_cluster_can_start_from_the_snapshot_of_another_cluster(
     new.edit(etcd_quota=advice[1])
     new.up()
 
-    assert keys(connect(new)) == ["/before", "/large", "/pg/0/initialize"]
+    assert keys(connect(new)) == ["/before", "/large", "/pg/0/initialize", "/pg/0/status"]
     connect(new)("put", "/after", "1")
     assert connect(new)("alarm", "list") == ""
     assert new.up().changed == {}

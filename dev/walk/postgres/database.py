@@ -7,6 +7,7 @@ import shlex
 import time
 from contextlib import suppress
 
+from dev.clients.candidates import choose_candidate
 from dev.clients.patroni import FAILOVER_SECONDS, Pair
 from dev.clients.patroni_layouts import DEBIAN
 from dev.clients.rows import Rows
@@ -100,6 +101,19 @@ class Database:
         self.pair.eventually("every member and the Leader", shows_all)
         self.pair.eventually("the resume", lambda: "Success" in self.patronictl("resume", "--wait"))
         self.is_paused = False
+
+    def end_hold(self) -> None:
+        """Name the leader as the manual says, unless a running primary takes its lock."""
+        self.pair.run_on_both("systemctl start patroni")
+
+        def has_leader() -> bool:
+            listing = self.patronictl("list", "-f", "json")
+            candidate = choose_candidate(listing, len(self.pair.numbers))
+            if candidate and not self.primaries():
+                self.patronictl("failover", "--candidate", candidate, "--force")
+            return "Leader" in self.roles()
+
+        self.pair.eventually("the end of the hold", has_leader, _RECOVERY)
 
     def write_file(self, number: int, files: list[str]) -> None:
         """Give a server its configuration from an entry of `files`, and reload Patroni."""

@@ -27,6 +27,8 @@ class Advice:
     restart: bool = False
     """Patroni needs a restart after the update."""
     restart_if_cut_off: bool = False
+    holds_election: bool = False
+    """A restore holds the election, so a person may have to name the leader."""
     correct_file: bool = False
     """A person must put the endpoints and the login back into Patroni's file."""
     deliver_first: bool = False
@@ -58,6 +60,7 @@ class Advice:
             pause=says("run `patronictl pause --wait`|pause it first"),
             restart=says("`systemctl restart patroni`|restart it after the"),
             restart_if_cut_off=says("If Patroni is cut off, restart it"),
+            holds_election=says("To end the hold"),
             correct_file=says("back into its `etcd3` section"),
             deliver_first=says(f"take back this edit.*?{UPDATE}"),
             update_again=says(f"run {UPDATE} (again|until)"),

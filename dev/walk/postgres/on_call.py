@@ -131,6 +131,9 @@ class OnCall:
             self._say("    as advised: restart Patroni")
             for number in database.servers():
                 database.pair.restart_patroni(f"node{number}")
+        if any(each.holds_election for each in advice):
+            self._say("    as advised: end the held election")
+            database.end_hold()
         # A pause that has timed out may have been stored all the same.
         if database.is_paused or "Maintenance mode: on" in database.patronictl("list"):
             database.resume()

@@ -18,6 +18,13 @@ if TYPE_CHECKING:
 
     from etcd_component.shared.restore.patroni_keys import Scopes
 
+_UNSAFE_IF_UNCONFIRMED = ("config", "sync")
+"""The keys that are not taken from a minority of the voters, which may have missed writes.
+
+Patroni would apply an outdated `config` and overwrite its own copy. Without the key, its leader
+writes that copy back.
+"""
+
 
 @dataclass(frozen=True)
 class MemberReading:
@@ -59,6 +66,16 @@ class Current(NamedTuple):
 
     A WAL entry that is not applied yet, or another side of a split brain, may have a newer value.
     """
+    is_behind_source: bool
+    """Whether the backup has a higher revision. The members' disks may have been rolled back."""
+
+    @property
+    def uncertain(self) -> set[str]:
+        """The prefixes of the scopes whose keys may be outdated."""
+        prefixes = {*self.reading.scopes}
+        if self.is_behind_source or not self.is_confirmed:
+            return prefixes
+        return {each for each in prefixes if any(each + name in self.doubtful for name in LASTING)}
 
 
 def choose(
@@ -80,7 +97,8 @@ def choose(
     newest = _newest(side)
     cluster = _listed_by(newest, side)
     is_confirmed = 2 * sum(each.member in newest.voters for each in cluster) > len(newest.voters)
-    if not is_confirmed and (len(readings) < expected or newest.revision < source_revision):
+    is_behind = newest.revision < source_revision
+    if not is_confirmed and (len(readings) < expected or is_behind):
         return None
     # An unapplied WAL entry makes its key doubtful: only etcd could tell whether the entry was
     # committed and permitted.
@@ -88,10 +106,13 @@ def choose(
     doubtful = later & {prefix + name for prefix in newest.scopes for name in DECISIVE}
     # Patroni may have continued with any side of a split, so keys that differ are doubtful.
     doubtful.update(*(_differences(newest.scopes, _newest(other).scopes) for other in split))
+    dropped = set(doubtful)
+    if not is_confirmed:
+        dropped.update(prefix + name for prefix in newest.scopes for name in _UNSAFE_IF_UNCONFIRMED)
     scopes = {
-        prefix: _drop_doubtful(doubtful, prefix, keys) for prefix, keys in newest.scopes.items()
+        prefix: _drop_doubtful(dropped, prefix, keys) for prefix, keys in newest.scopes.items()
     }
-    return Current(replace(newest, scopes=scopes), is_confirmed, tuple(sorted(doubtful)))
+    return Current(replace(newest, scopes=scopes), is_confirmed, tuple(sorted(doubtful)), is_behind)
 
 
 def _listed_by(reading: MemberReading, readings: Sequence[MemberReading]) -> list[MemberReading]:

@@ -61,7 +61,7 @@ def _take_old_keys(scratch: Path) -> dict[str, str]:
 def carry_over_keys(
     run: Run[SwitchOptions], instance: Instance, state: NodeState, prepared: Prepared
 ) -> None:
-    """Write Patroni's current keys and logins into the restored data.
+    """Write Patroni's current keys and logins into the restored data, or hold the election.
 
     All members must have stopped. Raises ApiError, Damaged, NotRestorable, OSError, Refusal.
     """
@@ -81,7 +81,13 @@ def carry_over_keys(
             for each in (own.result(), *current.load_received(instance, number))
         ]
         chosen = current_scopes.choose(readings, 1 + run.options.others, prepared.revision)
-        changes = patroni_keys.list_changes(restored, chosen.reading.scopes if chosen else {})
+        changes = patroni_keys.list_changes(
+            restored,
+            chosen.reading.scopes if chosen else {},
+            uncertain=chosen.uncertain if chosen else (),
+            # Confirmed keys would show each scope that is in use.
+            declared=() if chosen and chosen.is_confirmed else run.options.declared_scopes,
+        )
         users = [EtcdLogin(**each) for each in chosen.reading.logins] if chosen else []
         users = logins.select_needed(
             users, [each.prefix for each in changes], hold_file.read(run.paths)
@@ -143,21 +149,17 @@ def _to_base64(text: str) -> str:
 
 
 def _report(name: str, changes: Sequence[ScopeChange], chosen: Current | None) -> None:
-    known = sorted(chosen.reading.scopes) if chosen else []
-    if unknown := [change.prefix for change in changes if change.prefix not in known]:
-        warn(
-            f"{name}: Patroni's keys in {', '.join(unknown)} were left out, because no current"
-            " ones are known. Its leader writes them again, `config` from its own copy"
+    if held := [change.prefix for change in changes if change.holds_election]:
+        say(
+            f"{name}: Patroni's current keys in {', '.join(held)} are lost or may be outdated, so"
+            " no replica there promotes itself"
         )
-    if not (chosen and known):
+    if chosen is None:
         return
-    origin = f"{name}: Patroni's keys in {', '.join(known)} are as {chosen.reading.name} had them"
-    if chosen.is_confirmed:
-        say(f"{origin} last, without `leader` and `failover`")
-    else:
-        warn(
-            f"{origin} last. Too few voters are left to confirm that they are current, so check"
-            " `patronictl show-config`"
+    if kept := [change.prefix for change in changes if not change.holds_election]:
+        say(
+            f"{name}: Patroni's keys in {', '.join(kept)} are as {chosen.reading.name} had them"
+            " last, without `leader` and `failover`"
         )
     if chosen.doubtful:
         warn(

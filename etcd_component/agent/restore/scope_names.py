@@ -20,10 +20,15 @@ if TYPE_CHECKING:
 
 
 def run(run: Run[CatalogOptions]) -> None:
-    """Print the scopes in the member's data and in --source, as far as they can be read."""
+    """Print the scopes in the member's data and in --source, as far as they can be read.
+
+    `current` has those in the member's data, and is None if the member has no data.
+    """
     options, data, known = run.options, Path(run.options.data), json.loads(run.stdin)
     mounts.require(data)
-    found = patroni_keys.prefixes_in(kept.database(data / "member"))
+    database = kept.database(data / "member")
+    found = patroni_keys.prefixes_in(database)
+    current = sorted(found) if database.is_file() else None
     if is_kept_name(options.source):
         found |= patroni_keys.prefixes_in(kept.database(data / options.source))
     # Skip an encrypted backup if age is missing, because a preview must not install it.
@@ -31,4 +36,4 @@ def run(run: Run[CatalogOptions]) -> None:
         with scratch.directory("etcd-restore-") as work, contextlib.suppress(Refusal):
             snapshot = source.fetch(options.cluster, options.source, known, Path(work))
             found |= patroni_keys.prefixes_in(snapshot.file)
-    print_json({"scopes": sorted(found)})
+    print_json({"scopes": sorted(found), "current": current})

@@ -273,6 +273,7 @@ class SwitchOptions(RestoreOptions):
     """The options of `restore-switch`."""
 
     others: Annotated[int, "how many other members were stopped"] = 0
+    declared_scopes: Annotated[tuple[str, ...], "the prefix of a client of kind patroni"] = ()
 
 
 class LastBackupOptions(RestoreOptions):

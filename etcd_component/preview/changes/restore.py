@@ -3,14 +3,15 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.text import Text, join, parameter
 from etcd_component.model import Cluster, Restore
+from etcd_component.plan.restore.held_elections import expected_holds, known_prefixes
 from etcd_component.plan.types import ClusterPlan, RestorePlan
 from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.shared.backups.backup_names import BackupName
+from etcd_component.shared.patroni.election_hold import HOW_TO_END_EACH
 from etcd_component.shared.values.times import format_utc, how_old
-from etcd_component.text.words import join_words, sentence
+from etcd_component.text.words import join_words, sentence, some_of
 
 _NAMED_SCOPES = 5
 
@@ -42,7 +43,8 @@ def describe_replacement(plan: ClusterPlan, restore: RestorePlan, others: Sequen
         ("Lost", [*_losses(plan, restore)]),
         ("Kept", [*_copies(plan, restore)]),
         ("PostgreSQL", [*_effects_on_patroni(plan.cluster, wanted)]),
-        *(("To do", [each]) for each in (*_precautions(plan, wanted), *fence_warnings(restore))),
+        *(("To do", [each]) for each in fence_warnings(restore)),
+        ("To do", [*_ending_of_holds(plan.cluster, wanted)]),
     ]
     lines = (f"{label}: " + join("; ", parts) for label, parts in rows if parts)
     return join(".\n  ", [f"ALL DATA IS REPLACED by {_describe_source(wanted, plan.now)}", *lines])
@@ -70,41 +72,26 @@ def _has_data(plan: ClusterPlan) -> bool:
     return plan.previous.is_formed and bool(plan.staying)
 
 
-def _scopes(cluster: Cluster, wanted: Restore) -> list[str]:
-    # Add the declared prefixes, because the found scopes may be incomplete. The nodes may be new or
-    # were not asked, and the source may be too large to inspect.
-    declared = {each.permission.key for each in cluster.settings.clients if each.kind == PATRONI}
-    unseen = (key for key in declared if not any(each.startswith(key) for each in wanted.scopes))
-    return sorted([*wanted.scopes, *unseen])
-
-
 def _effects_on_patroni(cluster: Cluster, wanted: Restore) -> Iterator[str]:
-    scopes = _scopes(cluster, wanted)
+    scopes = known_prefixes(cluster, wanted)
     if not scopes:
         yield "Patroni's keys, if there are any, do not go back in time"
+        if wanted.current_scopes is None:
+            yield "without current keys, its election is held"
         return
     where = f"{', '.join(scopes[:_NAMED_SCOPES])} and any other scope"
-    if wanted.survivor:
-        yield f"in {where}, a running primary takes its lock again, or else Patroni elects one"
-    else:
-        yield f"Patroni's keys in {where} do NOT GO BACK IN TIME"
-        yield "a running primary takes its lock again"
-
-
-def _precautions(plan: ClusterPlan, wanted: Restore) -> Iterator[str]:
-    if not _scopes(plan.cluster, wanted):
-        return
-    if not _has_data(plan):
+    yield f"Patroni's keys in {where} do NOT GO BACK IN TIME"
+    yield "a running primary takes its lock again"
+    if held := expected_holds(cluster, wanted):
         yield (
-            "if no primary runs, any replica may win, so stop Patroni everywhere now, and"
-            " afterwards start it first on the last primary"
+            f"THE ELECTION IS HELD in {some_of(held, _NAMED_SCOPES)}, whose current keys are lost"
+            " or may be outdated, so that no lagging replica becomes the primary"
         )
-    elif plan.lost:
-        yield "if " + sentence(
-            [each.name for each in plan.staying],
-            "<was|were> cut off while the others still served, <its|their> keys of Patroni are"
-            " outdated: read `etcd-cluster help restore` first",
-        )
+
+
+def _ending_of_holds(cluster: Cluster, wanted: Restore) -> Iterator[str]:
+    if expected_holds(cluster, wanted):
+        yield f"after the update, {HOW_TO_END_EACH}"
 
 
 def _describe_done_restore(cluster: Cluster, wanted: Restore) -> Iterator[str]:

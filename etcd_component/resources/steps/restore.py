@@ -17,6 +17,7 @@ import pulumi
 from etcd_component.model import Cluster
 from etcd_component.model.backup import Restore
 from etcd_component.model.resource_names import RESTORE_STEPS, Step
+from etcd_component.plan.restore.held_elections import declared_prefixes
 from etcd_component.plan.types import ClusterPlan, RestorePlan
 from etcd_component.remote_agent.command_line import DIRECTORY
 from etcd_component.render import access, root_certificate
@@ -69,8 +70,11 @@ def register(
         context, first.steps.model, wanted.number, [*ready, *stopped]
     )
     logins = pulumi.Output.all(root.logins, passed).apply(lambda known: known[0])
-    count = ("--others", str(len(others)))
-    switched = _run(first, "restore-switch", wanted, [*ready, *stopped], count, stdin=logins)
+    options = [
+        ("--others", str(len(others))),
+        *(("--declared-scope", each) for each in declared_prefixes(cluster)),
+    ]
+    switched = _run(first, "restore-switch", wanted, [*ready, *stopped], *options, stdin=logins)
     return [
         switched,
         *(_run(other, "restore-reset", wanted, [switched]) for other in others),

@@ -10,6 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.shared.io.printable import printable
+from etcd_component.shared.patroni.election_hold import STATUS, is_hold
 from etcd_component.shared.patroni.keys import MEMBERS, candidates, group_by_prefix, is_proven
 from etcd_component.shared.patroni.scope import V3, Scope, Server, client_prefix, slot_name
 from etcd_component.shared.values.json_object import json_object
@@ -32,7 +33,18 @@ def parse_scopes(
     grouped = group_by_prefix(values)
     names = _name_scopes({prefix for prefix in candidates(values) if is_proven(grouped[prefix])})
     found = (_scope(each, names[each], grouped[each], api, stamps or {}) for each in sorted(names))
-    return [scope for scope in found if scope.servers or scope.system_id]
+    held = find_holds(values)
+    return [scope for scope in found if scope.servers or scope.system_id or scope.prefix in held]
+
+
+def find_holds(values: Mapping[str, str]) -> tuple[str, ...]:
+    """Return the prefixes that have no leader, and whose election a restore holds."""
+    grouped, in_use = group_by_prefix(values), candidates(values)
+    # Skip the parent of Citus groups. A restore that knew none of the groups has written its hold
+    # there, where Patroni neither reads nor ends it.
+    parents = {client_prefix(each, in_use) for each in in_use} - in_use
+    held = (prefix for prefix, keys in grouped.items() if is_hold(keys.get(STATUS, "")))
+    return tuple(sorted(each for each in {*held} - parents if "leader" not in grouped[each]))
 
 
 def parse_positive(value: object, default: int) -> int:

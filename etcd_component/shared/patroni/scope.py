@@ -159,6 +159,11 @@ class ScopesReading:
 
     A scope below such a prefix may be missing from `scopes`.
     """
+    held: tuple[str, ...] = ()
+    """The prefixes that have no leader, and whose election a restore holds.
+
+    A prefix that has no other key is not in `scopes`, and is found only if it was expected.
+    """
 
     @property
     def doubt(self) -> str:

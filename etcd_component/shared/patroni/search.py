@@ -16,6 +16,7 @@ from typing import Any
 
 from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.shared.patroni import keys
+from etcd_component.shared.patroni.election_hold import STATUS
 
 Call = Callable[[str, Mapping[str, Any]], Mapping[str, Any]]
 """A call of a method of etcd's gateway as root, which returns the answer or raises ApiError."""
@@ -64,6 +65,7 @@ class Search:
         """Prepare a search. With `is_stale` the member answers locally, which needs no quorum."""
         self._call, self._is_stale = call, is_stale
         self._listed = 0
+        self._hints: set[str] = set()
         self.values: dict[str, str] = {}
         self.stamps: dict[str, tuple[int, int]] = {}
         """The lease and the last revision of each key."""
@@ -75,8 +77,9 @@ class Search:
 
         `hints` are prefixes below which scopes are expected.
         """
+        self._hints = set(hints)
         skipped = self._scan(b"/")
-        self._scan_within(skipped, {_DEFAULT_NAMESPACE, *map(_bytes, hints)})
+        self._scan_within(skipped, {_DEFAULT_NAMESPACE, *map(_bytes, self._hints)})
         # Look for scopes in the skipped folders through the keys of leases. Do not if only the
         # folder of Kubernetes was skipped, because each lease of Kubernetes has up to a thousand
         # keys of events.
@@ -99,7 +102,9 @@ class Search:
         `names` must be consecutive keys.
         """
         texts = [*map(keys.decode, names)]
-        prefixes = keys.candidates(texts)
+        # A hold of the election may be the only key of an expected scope.
+        statuses = {each + STATUS for each in self._hints}.intersection(texts)
+        prefixes = keys.candidates(texts) | {each.removesuffix(STATUS) for each in statuses}
         grouped = keys.group_by_prefix(dict.fromkeys(texts, "")) if prefixes else {}
         wanted = {each + name for each in prefixes for name in grouped[each]} - self.values.keys()
         for first, last in _group_into_runs(

@@ -3,6 +3,8 @@
 Patroni assumes that its keys are current. A replica that `leader` names promotes itself without an
 election, an old `config` ends a pause, and an old `sync` admits a replica that lacks commits. So
 none of the keys is taken from the source of a restore. See `patroni/ha.py`.
+
+Without current keys, Patroni cannot tell which replicas lag, so the scope's election is held.
 """
 
 from __future__ import annotations
@@ -11,6 +13,7 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from etcd_component.shared.patroni.election_hold import STATUS, is_hold, with_hold
 from etcd_component.shared.patroni.keys import (
     MEMBERS,
     NAMES,
@@ -66,6 +69,11 @@ class ScopeChange:
     """
     ttl: int
 
+    @property
+    def holds_election(self) -> bool:
+        """Whether it writes a hold, which may be that of an earlier restore."""
+        return is_hold(self.lasting.get(STATUS, ""))
+
 
 def read(database: Path) -> dict[str, str]:
     """Read the keys that are named like Patroni's. Raises Damaged, OSError.
@@ -109,21 +117,42 @@ def select_proven(found: Scopes, in_source: Collection[str] = ()) -> Scopes:
     }
 
 
-def list_changes(restored: Mapping[str, str], current: Scopes) -> list[ScopeChange]:
-    """Return a change for each scope that is in the restored keys or in the current data."""
+def list_changes(
+    restored: Mapping[str, str],
+    current: Scopes,
+    *,
+    uncertain: Collection[str] = (),
+    declared: Collection[str] = (),
+) -> list[ScopeChange]:
+    """Return a change for each scope that is in the restored keys or in the current data.
+
+    `uncertain` has the prefixes whose keys in `current` may be outdated. `declared` has the
+    prefixes of clients that may have had a scope in data that is lost.
+    """
     past = group_by_prefix(restored)
-    return [
-        _change(prefix, past.get(prefix, {}), current.get(prefix, {}))
-        for prefix in sorted({*select_proven(past), *current})
+    found = sorted({*select_proven(past), *current})
+    changes = [
+        _change(each, past.get(each, {}), current.get(each, {}), is_uncertain=each in uncertain)
+        for each in found
+    ]
+    # Such a scope gets no empty `initialize`. Its Patroni may be new, and could then never create
+    # its database.
+    unseen = (each for each in declared if not any(prefix.startswith(each) for prefix in found))
+    return changes + [
+        ScopeChange(each, (), {STATUS: with_hold("")}, {}, Scope.ttl) for each in sorted(unseen)
     ]
 
 
-def _change(prefix: str, past: Mapping[str, str], current: Mapping[str, str]) -> ScopeChange:
+def _change(
+    prefix: str, past: Mapping[str, str], current: Mapping[str, str], *, is_uncertain: bool
+) -> ScopeChange:
     if "initialize" in past and not is_proven(current):
         # Neither restore nor delete `initialize`. With the old system ID, a server that has another
         # ID would exit. Without the key, an empty server would create a new database. An empty
         # value causes neither, and the leader fills it in.
         current = {"initialize": "", **current}
+    if is_uncertain or STATUS not in current:
+        current = {**current, STATUS: with_hold(current.get(STATUS, ""))}
     lasting = {name: value for name, value in current.items() if name in LASTING}
     leased = {name: value for name, value in current.items() if name.startswith(MEMBERS)}
     return ScopeChange(

@@ -39,6 +39,7 @@ from etcd_component.status.findings.postgres.compatibility import (
     time_findings,
 )
 from etcd_component.status.findings.postgres.etcd_faults import alarm_findings, fault_findings
+from etcd_component.status.findings.postgres.held_election import hold_findings
 from etcd_component.status.findings.postgres.leaders import leader_findings
 from etcd_component.status.findings.postgres.missing_keys import reading_findings, unused_findings
 from etcd_component.status.findings.postgres.rejections import rejection_findings
@@ -124,11 +125,17 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[StatusFinding]], ...]
         rejection_findings,
         release_findings,
         leader_findings,
+        hold_findings,
         time_findings,
         learner_findings,
     ),
     FinderStage.SCOPE_IN_FAULT: (fault_findings,),
-    FinderStage.UNUSED_PREFIX: (rejection_findings, unused_findings, learner_findings),
+    FinderStage.UNUSED_PREFIX: (
+        rejection_findings,
+        hold_findings,
+        unused_findings,
+        learner_findings,
+    ),
     FinderStage.COPIES: (copy_findings,),
     FinderStage.SERVER: (reachability_findings, server_findings),
     FinderStage.CLIENT: (unlisted_findings,),

@@ -9,7 +9,7 @@ import pulumi
 from etcd_component.model import Cluster
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources.delivery.after_steps import Deliveries
-from etcd_component.resources.messages import primaries
+from etcd_component.resources.messages import held_elections, primaries
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.phases.credentials import IssuedCertificates
 from etcd_component.resources.steps.phases.users import GrantedAccess
@@ -33,6 +33,7 @@ def deliver_to_clients(
     )
     finished = pulumi.Output.all(deliveries.done, leader_placed)
     primaries.report(context.plan, context.patroni, after, finished, *credentials)
+    held_elections.report(context.plan, after, finished, *credentials)
     return deliveries
 
 

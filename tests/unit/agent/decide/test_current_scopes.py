@@ -43,6 +43,24 @@ def test_a_minority_is_not_trusted_if_newer_data_exists_or_was_not_read():
     assert choose([member(1), member(2)], 2, 11)
 
 
+def test_a_minority_gives_no_config_and_no_sync():
+    chosen = choose([member(1)], 1, 10)
+    assert chosen.reading.scopes == {"/pg/": {"status": "t", "initialize": "i"}}
+
+
+@pytest.mark.parametrize(
+    ("readings", "source_revision", "uncertain"),
+    [
+        pytest.param([member(1), member(2)], 10, set(), id="confirmed"),
+        pytest.param([member(1), EMPTY], 10, {"/pg/"}, id="one survives"),
+        pytest.param([member(1), member(2)], 11, {"/pg/"}, id="older than the backup"),
+        pytest.param([member(1), member(2, unapplied={"/pg/sync": 11})], 10, {"/pg/"}, id="a WAL"),
+    ],
+)
+def test_only_confirmed_keys_without_any_doubt_are_certain(readings, source_revision, uncertain):
+    assert choose(readings, 2, source_revision).uncertain == uncertain
+
+
 def test_a_decisive_key_is_left_out_if_only_a_wal_has_its_last_write():
     later = {"/pg/sync": 10, "/pg/config": 11, "/pg/status": 12, "/pg/initialize": 13}
     chosen = choose([member(1), member(2, 9, unapplied=later)], 2, 1)

@@ -63,7 +63,8 @@ def test_former_data_stays_in_place_if_the_switch_had_moved_nothing(etcd, databa
 
 
 def scope(config):
-    return {"/pg/initialize": "7589012345678901234", "/pg/leader": "db0", "/pg/config": config}
+    keys = {"initialize": "7589012345678901234", "leader": "db0", "status": '{"optime":5}'}
+    return {f"/pg/{name}": value for name, value in (keys | {"config": config}).items()}
 
 
 @pytest.fixture
@@ -75,16 +76,41 @@ def edits(joined, database, monkeypatch):
         keys=scope("own"),
         members=[{"id": n, "name": f"etcd-{n}", "peerURLs": ["a"]} for n in (1, 2)],
     )
+    other = MemberReading("etcd-2", 2, [1, 2])
+    joined.run("restore-receive --number 1", json.dumps([asdict(other)]))
     session = MagicMock()
     monkeypatch.setattr(root, "open_session", lambda *_: contextlib.nullcontext(session))
     return session.call
 
 
-def written_config(edits):
-    operations = edits.call_args_list[0].args[1]["success"]
+def written(edits):
+    transactions = (each.args[1] for each in edits.call_args_list if each.args[0] == "kv/txn")
+    operations = (operation for each in transactions for operation in each["success"])
     puts = [each["request_put"] for each in operations if "request_put" in each]
-    values = {base64.b64decode(put["key"]): base64.b64decode(put["value"]) for put in puts}
-    return values.get(b"/pg/config")
+    return {base64.b64decode(put["key"]): base64.b64decode(put["value"]) for put in puts}
+
+
+def written_config(edits):
+    return written(edits).get(b"/pg/config")
+
+
+def held(edits):
+    return [key for key, value in written(edits).items() if b"9223372036854775807" in value]
+
+
+def test_confirmed_keys_hold_no_election(joined, edits):
+    joined.run(f"{SWITCH} --declared-scope /pg/ --declared-scope /unused/")
+    assert (written_config(edits), held(edits)) == (b"own", [])
+
+
+@pytest.mark.parametrize("has_data", [True, False], ids=["a survivor", "a new machine"])
+def test_unconfirmed_keys_hold_the_election_of_each_scope(joined, edits, capsys, has_data):
+    joined.run("restore-receive --number 1", "[]")
+    if not has_data:
+        shutil.rmtree(joined.data / "member")
+    joined.run(f"{SWITCH} --declared-scope /pg/ --declared-scope /later/")
+    assert (written_config(edits), held(edits)) == (None, [b"/pg/status", b"/later/status"])
+    assert "keys in /pg/, /later/ are lost or may be outdated" in capsys.readouterr().out
 
 
 def test_the_newer_keys_of_another_member_are_written_and_not_printed(joined, edits, capsys):
@@ -126,7 +152,7 @@ def test_the_config_of_a_member_that_missed_a_restore_is_left_out(
     monkeypatch.setattr(current, "record", MagicMock(fenced=lambda *_: True))
     joined.run(SWITCH)
     assert written_config(edits) is None
-    assert "Patroni's keys in /pg/ were left out" in capsys.readouterr().out
+    assert "keys in /pg/ are lost or may be outdated" in capsys.readouterr().out
 
 
 def test_data_that_still_has_patronis_old_keys_is_not_served(joined, etcd, edits, database):

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from etcd_component.model import Backup, Cluster, Restore
+from etcd_component.model import Backup, Client, Cluster, Permission, Restore
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.program.recording import Recording, cluster, record, recorded
 from tests.unit.helpers.state.exported import state_after
@@ -48,6 +48,16 @@ def test_the_first_voter_restores_the_backup_and_the_others_join_it() -> None:
     }.items():
         assert needed <= recording.command(step).depends_on, step
     assert recording.command("etcd-1-restore-prepare").is_secret("stdin")
+
+
+def test_the_switch_learns_the_prefixes_of_the_patroni_clients() -> None:
+    clients = tuple(
+        Client(kind, kind, Permission("readwrite", "prefix", f"/{kind}/main/"))
+        for kind in ("patroni", "generic")
+    )
+    model = cluster(3, backup=Backup(), restore=LATEST, clients=clients)
+    switch = recorded(model, before=state_before()).command("etcd-1-restore-switch")
+    assert re.findall(r"--declared-scope (\S+)", switch.script) == ["/patroni/main/"]
 
 
 def test_a_restore_from_a_survivor_removes_the_lost_members() -> None:

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 import pulumi
 import pytest
 
-from etcd_component.model import Restore
+from etcd_component.model import Client, Permission, Restore
 from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.preview.changes.restore import describe_replacement
 from etcd_component.resources import sdk
@@ -32,7 +32,8 @@ def calls(monkeypatch):
         if login == silent:
             raise InspectionError("timed out")
         made.append((words, stdin))
-        return json.dumps({"reading": {"config": "secret"}, "scopes": ["/pg/now/"]})
+        scopes = dict.fromkeys(("scopes", "current"), ("/pg/now/",))
+        return json.dumps({"reading": {"config": "secret"}, **scopes})
 
     answer_calls(monkeypatch, run_agent)
     return made
@@ -80,12 +81,24 @@ def test_the_preview_names_the_scopes_of_the_nodes_and_of_the_source(tmp_path):
     text = previewed(plan_of(previous, model))
     assert "keys in /pg/now/, /pg/old/ and any other scope do NOT GO BACK IN TIME" in text
     assert "locks and keys on a lease return for one TTL" in text
-    assert "outdated" not in text
-    lost = tuple(replace(each, lost=each.seq > 1) for each in model.instances)
-    text = previewed(plan_of(previous, replace(model, instances=lost)))
-    assert "its keys of Patroni are outdated" in text
-    assert "stop Patroni everywhere" not in text
-    assert "stop Patroni everywhere" in previewed(plan_of(LastUpdate(), model))
+    assert "THE ELECTION IS HELD in /pg/old/, whose" in text
+    assert "`patronictl list`" in text
+    assert "`patronictl failover --candidate NAME --force`" in text
+
+
+@pytest.mark.usefixtures("calls")
+@pytest.mark.parametrize(
+    ("is_new", "lost", "is_held"), [(False, (), False), (False, (2,), True), (True, (), True)]
+)
+def test_the_preview_names_a_hold_unless_most_voters_have_the_keys(is_new, lost, is_held):
+    previous = LastUpdate() if is_new else record_of(state_after(recorded(cluster(3))))
+    client = Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/later/"))
+    model = cluster(3, restore=Restore(1, backup="latest"), clients=(client,))
+    instances = tuple(replace(each, lost=each.seq in lost) for each in model.instances)
+    model = with_scopes(plan_of(previous, replace(model, instances=instances)), None)
+    text = previewed(plan_of(previous, model))
+    assert ("THE ELECTION IS HELD in /pg/later/ and /pg/now/," in text) == is_held
+    assert ("patronictl failover" in text) == is_held
 
 
 def previewed(plan):

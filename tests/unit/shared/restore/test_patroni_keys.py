@@ -21,6 +21,7 @@ LASTING = {
     "failsafe": '{"db0":"http://db0:8008/patroni"}',
 }
 ALL = {**LASTING, "leader": "db0", "failover": '{"member": "db1"}', "members/sync": MEMBER}
+HOLD = {"status": '{"optime":9223372036854775807}'}
 
 
 def below(prefix, keys):
@@ -66,10 +67,30 @@ def test_current_keys_stay_except_those_that_decide_an_election(past, deleted):
 
 def test_each_scope_is_decided_alone_and_no_old_key_returns():
     past = below("/pg/0/", ALL) | below("/pg/1/", ALL)
-    current = {"config": "new", "initialize": LASTING["initialize"]}
+    current = {"config": "new", "initialize": LASTING["initialize"], "status": LASTING["status"]}
     known, unknown = list_changes(past, {"/pg/0/": current})
     assert ({*known.deleted}, known.lasting) == ({*ALL} - {*current}, current)
-    assert ({*unknown.deleted}, unknown.lasting) == ({*ALL} - {"initialize"}, {"initialize": ""})
+    assert unknown.lasting == {"initialize": "", **HOLD}
+    assert {*unknown.deleted} == {*ALL} - {*unknown.lasting}
+    assert (known.holds_election, unknown.holds_election) == (False, True)
+
+
+def test_keys_that_may_be_outdated_hold_the_election_and_keep_the_slots():
+    keys = ALL | {"status": '{"optime": 5, "retain_slots": ["db1"]}'}
+    sure, unsure = list_changes({}, {"/a/": keys, "/b/": keys}, uncertain={"/b/"})
+    assert sure.lasting["status"] == keys["status"]
+    assert unsure.lasting["status"] == '{"optime":9223372036854775807,"retain_slots":["db1"]}'
+
+
+def test_a_second_restore_keeps_the_hold_of_the_first():
+    (change,) = list_changes(below("/pg/", ALL), {"/pg/": {"initialize": "", **HOLD}})
+    assert change.holds_election
+
+
+def test_a_declared_scope_without_keys_is_held_and_can_still_be_created():
+    changes = list_changes(below("/citus/0/", ALL), {}, declared=["/citus/", "/new/"])
+    assert [each.prefix for each in changes] == ["/citus/0/", "/new/"]
+    assert (changes[1].lasting, changes[1].deleted) == (HOLD, ())
 
 
 @pytest.mark.parametrize(
@@ -80,7 +101,7 @@ def test_remains_stay_only_where_the_source_proves_the_scope(remains):
     (change,) = list_changes(
         past, select_proven(find_scopes(today), select_proven(find_scopes(past)))
     )
-    assert (change.prefix, change.lasting) == ("/pg/", {**remains, "initialize": ""})
+    assert (change.prefix, change.lasting) == ("/pg/", {**remains, "initialize": "", **HOLD})
 
 
 def test_only_keys_with_patronis_names_are_read(tmp_path):

@@ -1,0 +1,40 @@
+"""The hold of a scope's election, which a restore writes if it lacks the scope's current keys.
+
+The key `status` has the last position of the leader, and a replica that lags too far behind it does
+not promote itself. With the highest possible position, that is true of every replica, and of a
+former primary that was demoted or stopped. A running primary and the candidate of `patronictl
+failover` skip the check. The new leader then writes its own position, which ends the hold. See
+`is_healthiest_node` in `patroni/ha.py`.
+
+No other way to end it is safe: without `status`, or with a `failover` key whose candidate is
+absent, any replica may win.
+"""
+
+from __future__ import annotations
+
+import json
+
+from etcd_component.shared.values.json_object import json_object
+
+STATUS = "status"
+_HIGHEST_POSITION = 2**63 - 1
+
+HOW_TO_END = (
+    "start Patroni on every server that still exists, and wait until `patronictl list` shows them"
+    " all. A primary that still runs becomes the Leader by itself. If there is none, choose the"
+    " member with the highest TL, and then the highest LSN or lowest lag, and run `patronictl"
+    " failover --candidate NAME --force{group}`"
+)
+"""The steps that end a hold. `group` is empty, or the option that selects a Citus group."""
+HOW_TO_END_EACH = HOW_TO_END.format(group="") + " (for Citus, with `--group`)"
+"""The same for several scopes."""
+
+
+def with_hold(status: str) -> str:
+    """Return a value of `status` that holds the election. Its replication slots are kept."""
+    return json.dumps({**json_object(status), "optime": _HIGHEST_POSITION}, separators=(",", ":"))
+
+
+def is_hold(status: str) -> bool:
+    """Return whether a value of `status` holds the election."""
+    return json_object(status).get("optime") == _HIGHEST_POSITION

@@ -1,0 +1,83 @@
+"""The status and the last lines of a restore name a held election, read from etcd's keys."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.shared.patroni.reader import read
+from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.status.analysis import analyze
+from etcd_component.status.output import formats
+from etcd_component.status.output.held_elections import describe_holds
+from etcd_component.status.postgres import with_postgres
+from tests.unit.shared.patroni.patroni_store import Store
+from tests.unit.status.observations import plain_certificates
+
+__all__ = ["plain_certificates"]
+
+MAIN = "/pg/main/"
+ONLY_HOLD = {"status": '{"optime":9223372036854775807}'}
+HELD = {**ONLY_HOLD, "initialize": ""}
+REPLICA = {"api_url": "http://db-1:8008/patroni", "role": "replica", "state": "running"}
+WAITING = {**HELD, "members/db-1": json.dumps(REPLICA)}
+LEADING = {"leader": "db-1", "members/db-1": json.dumps(REPLICA | {"role": "primary"})}
+FAILOVER = "patronictl failover --candidate NAME --force"
+
+
+def reading_of(scopes):
+    values = {prefix + name: value for prefix in scopes for name, value in scopes[prefix].items()}
+    return read(Store(values), [MAIN], leases=False)
+
+
+def report_on(well, scopes):
+    seen = replace(
+        well,
+        cluster=replace(well.cluster, patroni_clients={"pg": MAIN}),
+        status=replace(well.status, rbac=False),
+    )
+    return with_postgres(analyze(seen), seen, reading_of(scopes), "prod")
+
+
+def words(report):
+    return " ".join(formats.as_text([report], width=100, colour=False).split())
+
+
+@pytest.mark.parametrize(
+    ("keys", "found", "verdict"),
+    [
+        (WAITING, "scope-election-held", "NO PRIMARY"),
+        (HELD, "scope-election-held scope-no-members", "PRIMARY UNCERTAIN"),
+        (ONLY_HOLD, "-scope-election-held -scope-no-keys", "no scope has keys yet"),
+        (WAITING | LEADING, "", "healthy"),
+        (WAITING | {"status": '{"optime":5}'}, "scope-no-leader", "NO PRIMARY"),
+    ],
+    ids=["all wait", "none runs", "only declared", "a leader", "no hold"],
+)
+def test_a_hold_is_reported_with_its_commands_until_there_is_a_leader(well, keys, found, verdict):
+    report = report_on(well, {MAIN: keys})
+    assert " ".join("-" * each.note + each.key for each in report.postgres.findings) == found
+    assert f"PostgreSQL: {verdict}" in words(report)
+    for command in ("`patronictl list` shows them all", f"`{FAILOVER}`"):
+        assert (command in words(report)) == ("held" in found)
+
+
+def test_a_citus_group_is_named_in_the_command_and_its_parent_is_no_scope(well):
+    scopes = {MAIN: ONLY_HOLD, f"{MAIN}0/": WAITING | LEADING, f"{MAIN}1/": WAITING}
+    assert reading_of(scopes).held == (f"{MAIN}1/",)
+    assert f"`{FAILOVER} --group 1`" in words(report_on(well, scopes))
+
+
+def test_an_update_names_only_the_holds_that_remain_at_its_end():
+    after = reading_of({MAIN: WAITING | LEADING, "/pg/other/": HELD})
+    text = describe_holds("etcd", after, [MAIN])
+    assert "election is held in /pg/other/, so" in text
+    assert "`patronictl list`" in text
+    assert f"`{FAILOVER}`" in text
+    assert not describe_holds("etcd", reading_of({MAIN: WAITING | LEADING}), [MAIN])
+
+
+def test_an_update_that_cannot_read_the_keys_names_the_expected_holds():
+    unread = ScopesReading(error="timed out")
+    assert f"election may be held in {MAIN}" in describe_holds("etcd", unread, [MAIN])
+    assert not describe_holds("etcd", unread, [])
