@@ -103,7 +103,7 @@ def test_a_scope_gets_a_verdict_that_leaves_that_on_etcd_alone(seen, scope, keys
     assert replace(result, postgres=None) == analyze(seen)
     assert text(result).startswith(f"{text(analyze(seen))}\nPostgreSQL: {verdict}")
     assert result.exit_status(fail_on_postgres=True) == (verdict != "healthy")
-    assert result.exit_status() == ("PRIMARY" in verdict)
+    assert result.exit_status() == (verdict != "healthy" and keys != "patroni-too-old")
 
 
 @pytest.mark.parametrize(
@@ -341,6 +341,13 @@ def test_a_typo_in_a_prefix_is_shown_beside_the_scope(seen):
 def test_a_citus_group_is_resumed_by_its_number(seen):
     groups = (replace(MAIN, prefix=f"/pg/main/{n}/", is_paused=bool(n)) for n in range(2))
     assert "`patronictl resume --group 1` (give patronictl `-c`" in words(report(seen, *groups))
+
+
+@pytest.mark.parametrize("scope", [GONE, QUIET, led_by(lease_age=14)])
+def test_the_fix_for_silent_members_leads_to_the_steps_in_the_manual(seen, scope):
+    assert (
+        "`etcd-cluster help patroni/silent-members`" in report(seen, scope).postgres.fix[-1].words
+    )
 
 
 def test_patronis_log_may_be_a_file(seen):

@@ -87,6 +87,14 @@ def test_the_key_of_one_patroni_does_not_count_for_another_on_its_server(seen):
     assert keys(report(seen, both, WITH)) == ["patroni-no-key"]
 
 
+@pytest.mark.parametrize("is_running", [False, True])
+def test_a_scope_whose_patroni_runs_is_not_taken_for_retired(seen, is_running):
+    result = report(seen, server(is_running=is_running), GONE)
+    assert keys(result) == ["scope-no-members"]
+    assert (f"although Patroni runs on {ADDRESS}" in words(result)) is is_running
+    assert ("etcdctl del" in words(result)) is not is_running
+
+
 def test_under_nospace_a_missing_key_waits_for_the_cure(seen):
     result = report(with_nospace(seen), server(), WITHOUT)
     assert "patroni-no-key" in keys(result)

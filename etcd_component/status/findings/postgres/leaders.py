@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from etcd_component.advice import database_servers
 from etcd_component.advice.clients import FIXED_PATRONI
-from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, by_hand
+from etcd_component.advice.remedy import Action, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import lists_members_without_login
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
@@ -72,15 +72,10 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]
     if primaries[1:]:
         choose = f"choose the primary of {scope.name}, and stop PostgreSQL on the other at once"
         problem = f"{join_words(primaries)} each run as the primary"
-        yield StatusFinding(TWO_PRIMARIES, problem, by_hand(Action.DECIDE, choose), scope.name)
+        remedy = by_hand(Action.DECIDE, choose)
+        yield StatusFinding(TWO_PRIMARIES, problem, remedy, scope.name, is_critical=True)
     if outage := _find_outage(scope, view):
-        kind, problem = outage
-        if kind in CUT_OFF and has_no_client(scope, view):
-            remedy = _advise_on_prefix(scope, view)
-        else:
-            remedy = by_hand(Action.LOOK, _where_to_look(kind, scope, view))
-        retire = _advise_on_retirement(scope, view) if kind is NO_MEMBERS else NO_REMEDY
-        yield StatusFinding(kind, problem, remedy, scope.name, alternative=retire)
+        yield _report_outage(*outage, scope, view)
     if scope.has_pause:
         # Advise a check before the resume. If Patroni resumes while the primary is cut off, a
         # replica promotes itself to a second primary.
@@ -102,6 +97,24 @@ def has_no_client(scope: Scope, view: PostgresView) -> bool:
     The roles are checked because etcd does not log a denied read.
     """
     return bool(view.observation.status.rbac) and not view.access.writers(scope.prefix)
+
+
+def _report_outage(
+    kind: FindingType, problem: str, scope: Scope, view: PostgresView
+) -> StatusFinding:
+    remedy = by_hand(Action.LOOK, _where_to_look(kind, scope, view))
+    if kind in CUT_OFF and has_no_client(scope, view):
+        remedy = _advise_on_prefix(scope, view)
+    elif kind in CUT_OFF:
+        revive = Manual(Action.LOOK, database_servers.IF_SILENT)
+        remedy = Remedy("{look}; {revive}", look=remedy, revive=revive)
+    if kind is not NO_MEMBERS:
+        return StatusFinding(kind, problem, remedy, scope.name)
+    if running := [at for at, each in view.running_patronis if each.prefix == scope.prefix]:
+        problem += f", although Patroni runs on {some_of(running)}"
+        return StatusFinding(kind, problem, remedy, scope.name)
+    retire = _advise_on_retirement(scope, view)
+    return StatusFinding(kind, problem, remedy, scope.name, alternative=retire)
 
 
 def _advise_on_prefix(scope: Scope, view: PostgresView) -> Remedy:
