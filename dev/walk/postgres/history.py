@@ -28,6 +28,11 @@ class History:
         self.unexcused: list[str] = []
         """The changes that violate the invariant."""
 
+    @property
+    def has_excuse(self) -> bool:
+        """Whether the primary may change now."""
+        return bool(self._excuses)
+
     def look(self) -> None:
         """Judge the change since the last look, if there is one."""
         former, self._primaries = self._primaries, self._observe()

@@ -40,6 +40,8 @@ class Advice:
     """The ways to open in a firewall, each as the addresses of a server and of a member."""
     keeps_voter: bool = False
     """The update fails before a removal, because the primary reaches no voter that stays."""
+    lost_primary: bool = False
+    """The update is applied, but fails because the primary was lost or has changed."""
 
     @classmethod
     def read(cls, output: str) -> Self:
@@ -67,6 +69,7 @@ class Advice:
             is_deferred=says("this update fails after"),
             openings=_read_openings(unguarded),
             keeps_voter=says("not removed, and nothing was deleted"),
+            lost_primary=says("has lost or changed its primary during this update"),
         )
 
 

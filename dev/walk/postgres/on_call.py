@@ -94,8 +94,9 @@ class OnCall:
 
     def after_update(self, stack: Stack, outcome: Outcome) -> None:
         """Note what a whole update leaves to do."""
-        if outcome.status == 0:
-            self._applied, advice = stack.file.read_text(), Advice.read(outcome.text)
+        advice = Advice.read(outcome.text)
+        if outcome.status == 0 or advice.lost_primary:
+            self._applied = stack.file.read_text()
             self._advice.append(advice)
             self._is_behind, self.database.is_overwritten = advice.update_again, False
 
@@ -113,6 +114,10 @@ class OnCall:
             return False
         self._say("    the update has kept the primary's last voter")
         return self._open_firewall(advice)
+
+    def excuses_failure(self, outcome: Outcome) -> bool:
+        """Return whether an update has failed only for a change of the primary with an excuse."""
+        return Advice.read(outcome.text).lost_primary and self.database.history.has_excuse
 
     def finish(self) -> None:
         """Take the steps that are left. Raises AssertionError unless PostgreSQL then recovers."""

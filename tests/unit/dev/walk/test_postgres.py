@@ -27,6 +27,7 @@ from dev.walk.site import Site
 from dev.walk.steps import Walk
 from etcd_component.plan.delivery.reachability_problems import advise_on_failures
 from etcd_component.shared.protocol.delivery import ProbeFailure
+from etcd_component.status.output.primaries import describe_failure
 from tests.unit.dev.walk.drawing import ADDRESSES, walked
 
 FIRST, SECOND = Primary("node21", 1, "10:00"), Primary("node22", 2, "10:01")
@@ -246,6 +247,18 @@ def test_a_deferred_update_is_repeated_once_if_its_advice_can_be_followed(on_cal
     assert Site.up(site).status == statuses[-1]
     assert site._up_once.call_count == len(statuses)
     assert on_call.database.write_file.called is ("etcd3" in text)
+
+
+@pytest.mark.parametrize(("excuse", "statuses"), [("a fault", [1, 0]), ("", [1])])
+def test_an_update_that_fails_for_the_primary_is_repeated_only_with_an_excuse(
+    on_call, excuse, statuses
+):
+    if excuse:
+        on_call.database.history.excuse(excuse)
+    site = mock.Mock(on_call=on_call)
+    site._up_once.side_effect = [Outcome(1, describe_failure(["main"])), Outcome(0, "")]
+    assert Site.up(site).status == statuses[-1]
+    assert site._up_once.call_count == len(statuses)
 
 
 def advice_to_open(*members):
