@@ -551,8 +551,9 @@ class Report:
     @property
     def critical_findings(self) -> list[StatusFinding]:
         """The findings on clients and on PostgreSQL that fail the status without any flag."""
-        sections = filter(None, (self.clients, self.postgres))
-        return [each for section in sections for each in section.findings if each.is_critical]
+        of_clients = self.clients.findings if self.clients else ()
+        of_postgres = self.postgres.findings if self.postgres else ()
+        return [each for each in (*of_clients, *of_postgres) if each.is_critical]
 
     def exit_status(
         self, *, fail_on_postgres: bool = False, fail_on_clients: bool = False
