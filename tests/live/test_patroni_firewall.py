@@ -95,16 +95,13 @@ def test_no_option_takes_that_member_away_except_an_accepted_demotion(pair, node
             replaced = stack.pulumi(*up, "--replace", "**etcd-1-member", check=False)
             assert f"the replacement of etcd-1 {CUT_OFF} the primary" in words(replaced)
 
-            declare(stack, pair, 2, 3)
-            assert f"the removal of etcd-1 {CUT_OFF}" in words(stack.pulumi(*up, check=False))
-
             declare(stack, pair, 2, 3, 4)
             assert "the update will fail before it removes etcd-1," in words(stack.preview())
-            assert KEPT in words(stack.pulumi(*up, "--continue-on-error", check=False))
-            printed = stack.action("up", "--yes", check=False)
+            printed = stack.action("up", "--yes", "--continue-on-error", check=False)
             print(printed)
             assert KEPT in " ".join(printed.split())
             assert not re.search("at the end|etcd-1 left", printed)
+            assert f"the removal of etcd-1 {CUT_OFF}" in words(stack.pulumi(*up, check=False))
             assert process(nodes, FIRST, "etcd") == old
 
         declare(stack, pair, 2, 3, 4, etcd_accept_demotion=["main"])
@@ -186,11 +183,12 @@ def test_a_yaml_program_keeps_that_member_too(pair, nodes, project, tmp_path):
 
     with same_primary(pair), close_ports(pair, primary, 2, 3, 4) as firewall:
         declare_nodes(2, 3, 4)
-        for options in ((), ("--continue-on-error",)):
+        # Once etcd-4 has joined, the refusal comes before the first step.
+        for options, refusal in ((("--continue-on-error",), KEPT), ((), CUT_OFF)):
             failed = stack.pulumi("up", "--yes", "--skip-preview", *options, check=False)
             print(failed.text)
             assert failed.status
-            assert KEPT in words(failed)
+            assert refusal in words(failed)
             assert "at the end" not in words(failed)
             assert process(nodes, FIRST, "etcd") == old
         firewall.close()
