@@ -61,7 +61,7 @@ class Step:
         if fault and random.random() < _AT_SERVERS:
             # Only a fault that outlasts Patroni's `ttl` leads to a failover.
             fault = Fault(random.choice([*acts.DURING]), None, fault.after, 4 * fault.lasting)
-        before = acts.draw(random, step.operation, fault.kind if fault else "")
+        before = acts.draw(random, step.operation)
         return replace(step, fault=fault, acts=before)
 
     @classmethod

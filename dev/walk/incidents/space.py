@@ -99,9 +99,9 @@ def fill_up(site: Site, before: Cluster, after: Cluster, content: str, cure: str
     _follow_advice(site, after, raises_quota=cure == "more quota")
     require(ADVICE, _write(site, [0]), True)
     site.etcdctl("del", _PREFIX, "--prefix")
-    if cure == "more quota":
-        # The next small quota depends on the size of the files.
-        site.stack.action("defrag", "--compact")
+    # The next small quota depends on the size of the files.
+    if cure == "more quota" and (outcome := _run(site, ("defrag", "--compact"))).status:
+        raise Violation("defragmentation", outcome.text)
     invariants.defragment_in_turn(site, before)
     return after
 
@@ -129,10 +129,13 @@ def _follow_advice(site: Site, roomy: Cluster, *, raises_quota: bool) -> None:
 
 
 def _run(site: Site, command: tuple[str, ...]) -> Outcome:
-    outcome = site.stack.attempt(*command)
-    last = outcome.text.strip().rpartition("\n")[2]
-    site.lab.say(f"    {' '.join(command)}: exit {outcome.status}, {last}")
-    return outcome
+    def attempt() -> Outcome:
+        outcome = site.stack.attempt(*command)
+        last = outcome.text.strip().rpartition("\n")[2]
+        site.lab.say(f"    {' '.join(command)}: exit {outcome.status}, {last}")
+        return outcome
+
+    return site.on_call.defragment(attempt) if site.on_call else attempt()
 
 
 def _update(site: Site, cluster: Cluster) -> None:

@@ -114,14 +114,13 @@ _FIREWALLED = 0.4
 """Part of the steps with a firewall, among those that can have one."""
 
 
-def draw(random: Random, operation: str, fault: str) -> tuple[str, ...]:
-    """Choose the acts before a step with this operation and this kind of fault, if any.
+def draw(random: Random, operation: str) -> tuple[str, ...]:
+    """Choose the acts before a step with this operation.
 
-    The product does not promise to notice a firewall in a destroy, or on a server that does not
-    answer. Such steps get no firewall, because nothing would excuse the demotion.
+    The product does not promise to notice a firewall in a destroy. Such a step gets no firewall,
+    because nothing would excuse the demotion.
     """
     drawn = tuple(random.choice(kinds) for kinds, part in _BEFORE if random.random() < part)
-    is_checked = operation != "destroy-target" and _SILENCES.keys().isdisjoint({*drawn, fault})
-    if is_checked and random.random() < _FIREWALLED:
+    if operation != "destroy-target" and random.random() < _FIREWALLED:
         return *drawn, random.choice([*FIREWALLS])
     return drawn

@@ -12,7 +12,7 @@ from dev.walk.postgres import acts
 from dev.walk.postgres.database import Database
 from dev.walk.postgres.messages import UNCHECKED_LOGIN, Advice
 
-_PREVIEWS = 5
+_ATTEMPTS = 7
 """One for each kind of advice, and one that has none."""
 
 
@@ -38,8 +38,8 @@ class OnCall:
         return result if callable(result) else None
 
     def before_update(self, stack: Stack, *options: str) -> None:
-        """Follow the previews. Only the warnings of the last one excuse a change of the primary."""
-        for _ in range(_PREVIEWS):
+        """Follow the previews. If the last one warns of a recovery, the primary may change."""
+        for _ in range(_ATTEMPTS):
             preview = stack.pulumi("preview", *options, check=False)
             advice = Advice.read(preview.text)
             if not self._follow(stack, advice, is_refused=bool(preview.status)):
@@ -55,7 +55,7 @@ class OnCall:
     def _follow(self, stack: Stack, advice: Advice, *, is_refused: bool) -> bool:
         """Take one step; False if there is none."""
         database = self.database
-        if self._open_firewall(advice):
+        if self._restore_network(advice):
             return True
         lacks_pause = advice.pause and not database.is_paused
         if advice.correct_file:
@@ -71,8 +71,12 @@ class OnCall:
             return False
         return True
 
-    def _open_firewall(self, advice: Advice) -> bool:
+    def _restore_network(self, advice: Advice) -> bool:
         """Open only the ways that the advice names, and return whether any was closed."""
+        if advice.bring_back and self.database.silent:
+            self._say("    as advised: bring the silent server back")
+            self.database.reconnect()
+            return True
         opened = [way for way in advice.openings if self.database.firewall.open(*way)]
         for server, member in opened:
             self._say(f"    as advised: let {server} reach {member}")
@@ -112,8 +116,39 @@ class OnCall:
         advice = Advice.read(outcome.text)
         if not (outcome.status and advice.keeps_voter):
             return False
-        self._say("    the update has kept the primary's last voter")
-        return self._open_firewall(advice)
+        self._say("    the update has kept Patroni's last voter")
+        return self._restore_network(advice)
+
+    def defragment(self, run: Callable[[], Outcome]) -> Outcome:
+        """Run `etcd-cluster defrag`, and again after each step that a refusal advises."""
+        for _ in range(_ATTEMPTS):
+            outcome = run()
+            if not (outcome.status and self._follow_defrag(Advice.read(outcome.text))):
+                break
+        return outcome
+
+    def _follow_defrag(self, advice: Advice) -> bool:
+        """Take one step; False if there is none."""
+        database = self.database
+        if self._restore_network(advice):
+            return True
+        needs_pause = advice.restart_first or (advice.pause and not database.is_paused)
+        # A pause fails while the file of `patronictl` has a wrong login.
+        if database.is_overwritten and (advice.deliver_first or needs_pause):
+            self._say("    as advised: first an update")
+            self._deliver()
+        elif needs_pause and database.pause():
+            self._say("    as advised: pause")
+            if advice.restart_first:
+                self._restart_patroni()
+        else:
+            return False
+        return True
+
+    def _restart_patroni(self) -> None:
+        self._say("    as advised: restart Patroni")
+        for number in self.database.servers():
+            self.database.pair.restart_patroni(f"node{number}")
 
     def excuses_failure(self, outcome: Outcome) -> bool:
         """Return whether an update has failed only for a change of the primary with an excuse."""
@@ -133,9 +168,7 @@ class OnCall:
         advice, self._advice = self._advice, []
         may_be_cut_off = any(each.restart_if_cut_off for each in advice)
         if any(each.restart for each in advice) or (may_be_cut_off and self._is_cut_off()):
-            self._say("    as advised: restart Patroni")
-            for number in database.servers():
-                database.pair.restart_patroni(f"node{number}")
+            self._restart_patroni()
         if any(each.holds_election for each in advice):
             self._say("    as advised: end the held election")
             database.end_hold()

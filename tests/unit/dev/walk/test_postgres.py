@@ -25,7 +25,13 @@ from dev.walk.postgres.on_call import OnCall
 from dev.walk.postgres.voters import DISCOVERY_SECONDS, Voter, Voters
 from dev.walk.site import Site
 from dev.walk.steps import Walk
-from etcd_component.plan.delivery.reachability_problems import advise_on_failures
+from etcd_component.plan.delivery.reachability_problems import (
+    advise_on_failures,
+    advise_on_pause,
+    describe_all,
+)
+from etcd_component.plan.delivery.reachability_types import Obstacle, Unchecked
+from etcd_component.shared.patroni.scope import Scope
 from etcd_component.shared.protocol.delivery import ProbeFailure
 from etcd_component.status.output.primaries import describe_failure
 from tests.unit.dev.walk.drawing import ADDRESSES, walked
@@ -33,6 +39,7 @@ from tests.unit.dev.walk.drawing import ADDRESSES, walked
 FIRST, SECOND = Primary("node21", 1, "10:00"), Primary("node22", 2, "10:01")
 AGAIN = replace(FIRST, timeline=2, started="10:05")
 WARNING = "    warning: cluster etcd: Patroni demotes its primary in scope main"
+RECOVERY = "    warning: this update goes on, although Patroni demotes its primary in main"
 NAMING = Naming("walk", "10.10.9")
 *VOTERS, SPARE = map(NAMING.address, (10, 11, 12, 13))
 FOUNDERS = [Voter(address, member_id, 0) for member_id, address in enumerate(VOTERS)]
@@ -156,40 +163,53 @@ def test_a_switchover_excuses_its_own_change(on_call):
     assert violated(on_call, SECOND) is None
 
 
-def test_a_warning_excuses_one_step(on_call):
-    preview(on_call, f"{WARNING} if it cannot log in again")
+def test_the_warning_of_a_recovery_excuses_one_step(on_call):
+    preview(on_call, f"{RECOVERY} if it cannot log in again")
     assert violated(on_call, SECOND) is None
     assert violated(on_call, AGAIN) == SAME_PRIMARY
 
 
-@pytest.mark.parametrize(("act", "expected"), [("first file", None), ("pause", SAME_PRIMARY)])
-def test_a_warning_of_a_wrong_login_excuses_only_if_there_may_be_one(on_call, act, expected):
+@pytest.mark.parametrize(
+    ("act", "reason", "edit", "expected"),
+    [
+        ("first file", "a recovery waits for no database server", "", None),
+        ("pause", "a recovery waits for no database server", "", SAME_PRIMARY),
+        ("first file", "a server could not be inspected", "quota-backend-bytes: 2147483648", None),
+        ("first file", "a server could not be inspected", "snapshot-count: 500", SAME_PRIMARY),
+    ],
+)
+def test_an_unchecked_login_excuses_only_a_recovery_after_a_playbook(
+    on_call, act, reason, edit, expected
+):
     on_call.act(act)
     harm = "A Patroni whose login fails demotes its primary"
-    preview(on_call, f"    warning: {UNCHECKED_LOGIN}. {harm}")
+    preview(on_call, f"{edit}\n    warning: {UNCHECKED_LOGIN}: {reason}. {harm}")
     assert violated(on_call, AGAIN) == expected
 
 
 def test_a_warning_excuses_no_earlier_change(on_call):
     on_call.database.present = []
-    preview(on_call, WARNING)
+    preview(on_call, RECOVERY)
     assert violated(on_call, AGAIN) == SAME_PRIMARY
 
 
 def test_the_output_of_the_update_itself_comes_too_late(on_call):
-    on_call.after_update(mock.Mock(), Outcome(0, WARNING))
+    on_call.after_update(mock.Mock(), Outcome(0, RECOVERY))
     assert violated(on_call, AGAIN) == SAME_PRIMARY
 
 
 @pytest.mark.parametrize(
     ("text", "status"),
     [
-        (WARNING, 1),
+        (RECOVERY, 1),
+        (f"{WARNING}; this update fails after a repair. It cannot be paused while it is full", 0),
+        (f"{WARNING} if a restart takes longer than its `retry_timeout`", 0),
+        (f"{WARNING}, because none of the endpoints stays", 0),
         (f"{WARNING} if the pause ends too early, because none of the endpoints stays", 0),
         ("    warning: the removal waits 300 s, because without one it loses its primary", 0),
         ("    warning: a server does not answer\n    Patroni demotes its primary at times", 0),
     ],
-    ids=["refused", "paused", "waiting", "no warning"],
+    ids=["refused", "deferred", "possible", "certain", "paused", "waiting", "no warning"],
 )
 def test_other_words_about_the_primary_excuse_nothing(on_call, text, status):
     preview(on_call, text, status=status)
@@ -197,7 +217,7 @@ def test_other_words_about_the_primary_excuse_nothing(on_call, text, status):
 
 
 def test_a_warning_that_an_advised_pause_has_ended_excuses_nothing(on_call):
-    preview(on_call, f"{WARNING}.\n      Run `patronictl pause --wait` before the update", "")
+    preview(on_call, f"{RECOVERY}.\n      Run `patronictl pause --wait` before the update", "")
     assert on_call.database.is_paused
     assert violated(on_call, AGAIN) == SAME_PRIMARY
     assert not on_call.database.is_paused
@@ -324,11 +344,11 @@ def test_a_firewall_stays_until_a_primary_that_is_cut_off_has_been_demoted(on_ca
     assert violated(on_call, FIRST) == SAME_PRIMARY
 
 
-def test_a_warning_of_a_firewall_opens_the_named_ports_and_excuses_nothing(on_call, rules):
+def test_a_refusal_for_a_firewall_opens_the_named_ports_and_excuses_nothing(on_call, rules):
     on_call.act("primary reaches only the oldest voter")
-    warning = f"{WARNING}, because {CAUSE}; first {advice_to_open(*VOTERS[1:])}"
-    preview(on_call, warning, warning)
-    assert rules == {(21, SPARE)}
+    pause = next(advise_on_pause("", is_brief=True))
+    preview(on_call, f"error: {CAUSE}; first {advice_to_open(*VOTERS[1:])}. {pause}", "", status=1)
+    assert (rules, on_call.database.is_paused) == ({(21, SPARE)}, False)
     assert violated(on_call, AGAIN) == SAME_PRIMARY
 
 
@@ -354,11 +374,56 @@ def test_a_refused_removal_is_repeated_once_if_it_names_a_closed_port(
     assert {member for _, member in rules} == {*VOTERS[1:], SPARE} - {*named}
 
 
-def test_a_firewall_meets_removals_but_no_destroy_and_no_silent_server():
+NOT_ASKED = describe_all([Unchecked(Scope("/pg/main/"), "db", Obstacle.SERVER_FAILS, "a", "late")])
+
+
+@pytest.mark.parametrize("cause", [NOT_ASKED, "the login of node21 could not be tried"])
+def test_a_refusal_for_a_silent_server_brings_it_back(on_call, cause):
+    on_call.act("silent primary")
+    preview(on_call, "warning: 10.10.9.21 does not answer")
+    assert on_call.database.silent
+    preview(on_call, f"error: {cause}", "", status=1)
+    assert not on_call.database.silent
+
+
+def test_a_removal_that_a_silent_server_has_stopped_is_repeated(on_call):
+    on_call.act("silent standby")
+    kept = Outcome(1, f"etcd-1 was not removed, and nothing was deleted, because {NOT_ASKED}")
+    assert on_call.resolve_kept_voter(kept)
+    assert not on_call.resolve_kept_voter(kept)
+
+
+def test_a_refused_defragmentation_is_repeated_after_each_advised_step(on_call, rules):
+    database, on_call._update = on_call.database, mock.Mock(return_value=Outcome(0, ""))
+    for kind in ("primary reaches only the oldest voter", "silent standby"):
+        on_call.act(kind)
+    database.is_overwritten = True
+    on_call._update.side_effect = lambda: (
+        vars(database).update(is_overwritten=False) or Outcome(0, "")
+    )
+    refusals = [
+        NOT_ASKED,
+        advice_to_open(*VOTERS[1:]),
+        "run `etcd-cluster up`, which delivers the login and reloads Patroni",
+        "the primary was not seen to load its current files",
+    ]
+    run = mock.Mock(side_effect=[*(Outcome(1, each) for each in refusals), Outcome(0, "")])
+    assert on_call.defragment(run).status == 0
+    assert (database.silent, rules, database.is_paused) == (set(), {(21, SPARE)}, True)
+    assert (on_call._update.call_count, database.pair.restart_patroni.call_count) == (1, 2)
+
+
+def test_a_defragmentation_whose_advice_does_not_help_fails(on_call):
+    run = mock.Mock(return_value=Outcome(1, next(advise_on_pause("", is_brief=True))))
+    assert (on_call.defragment(run).status, run.call_count) == (1, 2)
+    assert on_call.database.is_paused
+
+
+def test_a_firewall_meets_removals_and_silent_servers_but_no_destroy():
     steps = [e for seed in range(20) for _, e, _ in walked(seed, 100, patroni=True)]
     steps = [step for step in steps if acts.FIREWALLS.keys() & step.acts]
     operations = {step.operation for step in steps}
     assert operations >= {"shrink", "replace", "change-ports", "lose"}
     assert "destroy-target" not in operations
     kinds = {kind for step in steps for kind in (*step.acts, step.fault and step.fault.kind)}
-    assert not kinds & {"silent primary", "silent standby"}
+    assert kinds >= {"silent primary", "silent standby"}
