@@ -12,13 +12,13 @@ def choose_candidate(listing: str, count: int) -> str:
 
     The result is empty until `count` members show both.
     """
-    members = [
-        member
-        for member in json.loads(listing or "[]")
-        if member.get("TL") and re.fullmatch(r"\w+/\w+", str(member.get("Replay LSN")))
-    ]
-    return str(max(members, key=_rank)["Member"]) if len(members) == count else ""
+    members = [each for each in json.loads(listing or "[]") if each.get("TL") and _positions(each)]
+    if len(members) < count:
+        return ""
+    return str(max(members, key=lambda each: (each["TL"], max(_positions(each))))["Member"])
 
 
-def _rank(member: dict[str, Any]) -> tuple[int, ...]:
-    return member["TL"], *(int(half, 16) for half in member["Replay LSN"].split("/"))
+def _positions(member: dict[str, Any]) -> list[tuple[int, int]]:
+    columns = (str(member.get(name)) for name in ("Receive LSN", "Replay LSN"))
+    matches = (re.fullmatch(r"(\w+)/(\w+)", each) for each in columns)
+    return [(int(match[1], 16), int(match[2], 16)) for match in matches if match]

@@ -126,7 +126,7 @@ def test_a_former_primary_that_lags_is_not_promoted_with_patronis_defaults(
         pair.eventually(
             "position", lambda: json.loads(value(client, "/pg/main/status"))["optime"] >= position
         )
-        stack.edit(etcd_restore={"from": "latest", "number": 1})
+        stack.edit(etcd_restore={"from": "latest", "number": 1}, etcd_accept_demotion=["main"])
         stack.up()
         assert_locked_by(pair, client, leader)
         nodes.heal(former)
@@ -162,7 +162,8 @@ def test_a_synchronous_primary_without_a_pause_outlasts_a_restore_and_its_undoin
             wait_for_standby(pair)
         leader, sync = pair.leader, value(client, "/pg/main/sync")
         with writing_rows(pair) as rows, pair.without_failover(f"a restore from {source}"):
-            stack.edit(etcd_restore={"from": source, "number": number})
+            restore = {"from": source, "number": number}
+            stack.edit(etcd_restore=restore, etcd_accept_demotion=["main"])
             stack.up()
             assert_locked_by(pair, client, leader)
             wait_for_standby(pair)
