@@ -150,6 +150,6 @@ def test_a_refused_destroy_deletes_nothing_after_a_restore():
     resources = recorded(model, before=done, waits=False).resources
     needed = {key for resource in resources.values() for key in resource.needs}
     deleted = {key[0] for key, each in resources.items() if not (key in needed or each.protect)}
-    # These stay as the parents of protected resources. With the user's own CA, Pki has no children.
-    assert deleted == {"etcd-component:index:Cluster", "etcd-component:index:Instance"}
+    # It stays as the parent of protected resources.
+    assert deleted == {"etcd-component:index:Cluster"}
     assert not resources["tls:index/privateKey:PrivateKey", "etcd-token"].protect
