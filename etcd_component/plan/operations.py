@@ -52,7 +52,7 @@ def only_removes_clients(plan: ClusterPlan) -> bool:
     if not ending or any(each.name in ending for each in cluster.settings.clients):
         return False
     operations = {each.operation for each in plan.operations}.difference(DETAILS)
-    if all(each.changes_only_scheme for each in plan.restarting):
+    if all(each.changes_only_url_form for each in plan.restarting):
         # Ignore restarts that only change the form of a learner's client URL, because an update
         # that skips an unreachable machine postpones those restarts.
         operations.discard(Operation.RESTART)

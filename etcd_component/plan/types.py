@@ -133,8 +133,8 @@ class MemberPlan:
     is_promoted: bool
     was_hidden: bool
     """Before the update, the member is a learner that hides its client URL from Patroni."""
-    changes_only_scheme: bool
-    """The learner's files differ from its last rollout only in hiding or showing its client URL."""
+    changes_only_url_form: bool
+    """The learner's files differ from its last rollout only in the form of its client URL."""
     starts_early: bool
     """If the member's etcd is stopped, the update starts it before any join, restart or removal."""
     restarts: bool
@@ -379,7 +379,7 @@ class ClusterPlan:
     hides_learners_first: bool = False
     """Whether the learners that are hidden from Patroni restart before the voters.
 
-    In a recovery, or while an operation is unfinished, they restart after the voters.
+    `plan.members.hidden_learners` says when they restart after the voters.
     """
     deferral: Deferral | None = None
     """What the update leaves pending because a Patroni may be unable to log in again.

@@ -339,7 +339,8 @@ def test_learner_joins_with_the_right_password_and_is_promoted_on_request(cluste
     process = two.pid(2)
 
     two.learners = frozenset()
+    two.put_config(2)
     # The update of a member passes neither peers nor founders.
     assert "runs, voter" in two.run(2, "join", stdin=credentials()).stdout
     assert two.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
-    assert two.pid(2) == process
+    assert two.pid(2) != process, "it restarts with its real client URL"

@@ -41,7 +41,7 @@ def find_postponed(plan: ClusterPlan) -> frozenset[str]:
         each.name
         for each in plan.members_to(MemberAction.KEEP)
         if each.instance.learner
-        and each.changes_only_scheme
+        and each.changes_only_url_form
         and not (each.rejoins or each.is_repair_raised or each.is_moving)
     )
 

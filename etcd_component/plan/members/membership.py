@@ -50,7 +50,7 @@ def build_plan(
             files = rolled_out
         is_promoted = applied.is_learner and not instance.learner
         is_outdated = _is_outdated(applied.rollout, version, files, *trusted)
-        changes_only_scheme = is_outdated and rolled_out is not None
+        changes_only_url_form = is_outdated and rolled_out is not None
         repairs = nodes.begins_repair(applied, instance)
         is_reached = not (instance.lost or instance.is_absent)
         return MemberPlan(
@@ -61,13 +61,13 @@ def build_plan(
             peers=",".join(filter(None, [cluster.peers_of(instance), *former])),
             resumes_bootstrap=applied.bootstrapping and nodes.is_correctable(previous, instance),
             is_promoted=is_promoted,
-            changes_only_scheme=changes_only_scheme,
+            changes_only_url_form=changes_only_url_form,
             was_hidden=hides_client_url(applied.etcd_config)
-            or (is_promoted and changes_only_scheme),
+            or (is_promoted and changes_only_url_form),
             starts_early=repairs or _gets_new_files(applied, cluster, files),
             # A learner that is hidden from Patroni restarts with its real client URL when it is
             # promoted. If nothing else changes, do not count a restart in the rolling restart too.
-            restarts=is_reached and is_outdated and not (is_promoted and changes_only_scheme),
+            restarts=is_reached and is_outdated and not (is_promoted and changes_only_url_form),
             raises_quota=0 < quota_in(applied.etcd_config) < cluster.settings.quota_bytes,
             repeats_rollout=applied.has_other_files,
             rejoins=instance.rejoin > applied.reports.join.rejoin,

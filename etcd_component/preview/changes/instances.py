@@ -187,7 +187,7 @@ def _url_form_changes(member: MemberPlan, before: str) -> Iterator[_Change]:
             yield _Change("advertise<s|> <its|their> real client URL again")
     elif member.was_hidden and url_form_in(before) is not url_form_in(member.files.config):
         yield _Change("get<s|> another form of <its|their> hidden client URL")
-    elif member.changes_only_scheme or not member.was_hidden:
+    elif member.changes_only_url_form or not member.was_hidden:
         yield _Change("hide<s|> <its|their> client URL from Patroni")
 
 
