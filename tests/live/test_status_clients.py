@@ -104,7 +104,7 @@ def test_the_status_names_the_ports_that_a_firewall_closes_for_a_server(pair, pr
         assert_only_finding("server-unreachable", 1, "--fail-on-clients")
         assert_only_finding("server-unreachable", 0)
         close_port(0, network_faults.DROP)
-        message = assert_only_finding("server-cut-off", 1, "--fail-on-clients")
+        message = assert_only_finding("server-cut-off", 1)
 
         ports = re.search(rf"; open (.*) for {server} ", message)[1]
         for endpoint in re.findall(r"[\d.]+:\d+", ports):

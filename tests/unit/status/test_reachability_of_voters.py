@@ -78,14 +78,14 @@ def probed(seen, closed=(), refusing=(), **fields):
         (3, (1, 2, 3), (1, 2, 3), ""),
     ],
 )
-def test_a_closed_port_fails_only_the_flag_and_only_below_two_voters(size, down, closed, keys):
+def test_closed_ports_fail_the_flag_below_two_voters_and_always_at_none(size, down, closed, keys):
     seen = with_hosted_client(off(members(size), *down))
     result = report(seen, probed(seen, closed))
     is_problem = keys.startswith("server")
     assert found(result) == keys
     assert result.clients.needs_attention is is_problem
     assert result.clients.rows[0].is_healthy is not is_problem
-    assert result.exit_status() == analyze(seen).exit
+    assert result.exit_status() == max(analyze(seen).exit, keys == "server-cut-off")
     assert result.exit_status(fail_on_clients=True) == max(analyze(seen).exit, is_problem)
 
 
