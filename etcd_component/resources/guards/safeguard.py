@@ -22,7 +22,8 @@ def collect(descendants: list[pulumi.Resource]) -> pulumi.ResourceOptions:
     """Return options that append a component and each resource below it to `descendants`."""
 
     def append(args: pulumi.ResourceTransformationArgs) -> None:
-        if args.type_ not in _NOTICES:
+        # The steps depend on the transport's mark, which a switch of the transport adds or drops.
+        if args.type_ not in {*_NOTICES, resource_types.TRANSPORT}:
             descendants.append(args.resource)
 
     return pulumi.ResourceOptions(transformations=[append])
