@@ -83,6 +83,8 @@ _HEALTH = "/health?exclude=NOSPACE&exclude=CORRUPT"
 
 Alarms are excluded, because they make all members unhealthy. They are listed separately.
 """
+_ALARMS = {f"ALARM {kind}": kind for kind in (NOSPACE, CORRUPT)}
+"""The kinds of alarm, by the `reason` that a health check without that exclusion gives."""
 
 
 def client_context(cluster: DesiredCluster, directory: Path) -> ssl.SSLContext:
@@ -162,8 +164,8 @@ def query_member(
 def query_alarm(url: str, tls: ssl.SSLContext, dial: Dial) -> str:
     """Return the kind of the alarm that a member reports without a login; empty without one."""
     with closing(Connection(url, tls, dial)) as session, ignoring(Unreachable):
-        reason = str(_fetch_json_object(session, "/health", SECONDS).get("reason"))
-        return next((kind for kind in (NOSPACE, CORRUPT) if kind in reason), "")
+        health = _fetch_json_object(session, "/health", SECONDS)
+        return _ALARMS.get(str(health.get("reason")), "")
     return ""
 
 
