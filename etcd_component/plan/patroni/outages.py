@@ -12,7 +12,7 @@ from etcd_component.plan.delivery import tokens
 from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.instructions import Instructions, name_scopes
-from etcd_component.plan.patroni.risk import Objection
+from etcd_component.plan.patroni.risk import RESUME, Objection
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
 from etcd_component.shared.patroni.scope import Scope
@@ -56,6 +56,23 @@ def warn_of_cure(stack: StackPlan, plan: ClusterPlan) -> Iterator[PlanProblem]:
         advice = by_hand(Action.LOOK, words)
         text = _describe(names, exposed)
         yield PlanProblem(plan.place, text, advice, is_warning=True, rank=Rank.URGENT)
+
+
+def remind_of_pause(stack: StackPlan, plan: ClusterPlan) -> Iterator[PlanProblem]:
+    """Say when to end a pause that carries a primary through stops without a quorum."""
+    seen = stack.observed.patroni.get(plan.cluster.name)
+    if seen is None or plan.restore:
+        return  # The steps for clients after a restore include the end of the pause.
+    paused = [each for each in seen.live if each.stays_paused]
+    if paused and _find_stops_without_quorum(stack, plan, recovery.classify(stack, plan).stopping):
+        text = Coded(
+            "pause-covers-outage",
+            "Patroni in {scopes} must stay paused during this update, and does no failover until"
+            " it is resumed",
+            scopes=name_scopes(paused),
+        )
+        advice = by_hand(Action.DECIDE, RESUME)
+        yield PlanProblem(plan.place, text, advice, is_warning=True, separator=". ")
 
 
 def _describe(stopping: Sequence[str], scopes: Sequence[Scope]) -> Coded:

@@ -93,6 +93,7 @@ def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
             advice = by_hand(Action.DECIDE, Text("{etcd_accept_demotion} lets the update go on"))
             yield PlanProblem(plan.place, each.text, advice, is_warning=True, rank=Rank.URGENT)
         yield from outages.warn_of_cure(stack, plan)
+        yield from outages.remind_of_pause(stack, plan)
         yield from stored_logins.warnings(stack, plan)
 
 

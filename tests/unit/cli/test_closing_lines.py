@@ -11,7 +11,7 @@ from etcd_component.cli.engine.messages import Messages
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.progress import Progress
 from etcd_component.command_lines.message_protocol import Request
-from etcd_component.plan.patroni import demotions
+from etcd_component.plan.patroni import demotions, rule
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.reporter import Reporter
 from tests.unit.helpers.messages import run_under_cli
@@ -37,7 +37,7 @@ def update(monkeypatch, capsys):
         monkeypatch.setattr(pulumi, "info", partial(send, "info"))
         monkeypatch.setattr(pulumi, "warn", partial(send, "warning"))
         reporter.show_client_notices(stack)
-        reporter.warn(*demotions.warn_of_possible(stack))
+        reporter.warn(*demotions.warn_of_possible(stack), *rule.warnings(stack))
         display.summary("The outcome.", on_success="The outcome. All is done.")
         if is_in_doubt:
             display.summary("Another primary.", Rank.URGENT, code=code)
@@ -71,11 +71,10 @@ def test_an_update_that_fails_only_for_a_primary_is_told_as_done(update, code):
     assert "demotes its primary" in closing
 
 
-def test_of_a_pause_only_its_end_is_left(update):
-    above, closing = update(used(1), used(1, log_level="warn"))
-    assert "patronictl pause" in above
-    assert "patronictl pause" not in closing
-    assert "scope main: if you have paused it, run `patronictl resume`" in closing
+@pytest.mark.parametrize(("size", "is_needed"), [(1, True), (3, False)])
+def test_the_end_of_a_needed_pause_is_left(update, size, is_needed):
+    _, closing = update(used(size), used(size, log_level="warn"), scope(paused=True))
+    assert ("run `patronictl resume`" in closing) == is_needed
 
 
 def test_the_steps_before_an_update_are_not_repeated(update):

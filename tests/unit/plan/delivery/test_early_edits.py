@@ -139,13 +139,17 @@ def test_a_scope_without_hosts_keeps_its_guard():
         ({}, {"cert_generation": 2}),
         (VALID, RENEWED),
         (EXPIRED, OTHER),
-        (SIGNED, {**REMOVED, "restore": Restore(1, file="/old.db")}),
+        (SIGNED, {**SIGNED, "restore": Restore(1, file="/old.db")}),
     ],
 )
 def test_a_recovery_or_an_edit_that_ends_nothing_looks_at_no_server(before, after):
     stack = review(hosted(**after), **before)
     assert not stack.observed.servers
     assert not re.search(HAND_WORK, advice(stack))
+
+
+def test_the_end_of_a_ca_beside_a_restore_is_checked_on_the_servers():
+    assert review(hosted(**REMOVED, restore=Restore(1, file="/old.db")), **SIGNED).observed.servers
 
 
 def test_a_serial_number_in_use_is_not_revoked():

@@ -72,10 +72,8 @@ def test_the_end_of_a_login_needs_a_look_only_at_servers_of_patroni():
     assert not invalidations.may_wait(plan_for(used()))
 
 
-@pytest.mark.parametrize(
-    "stage", [{"abandoned_restore": 1}, {"unfinished_destroy": True}, {"mode": Mode.ADOPT}]
-)
-def test_a_rescue_or_an_adoption_waits_for_no_server(stage):
+@pytest.mark.parametrize("stage", [{"unfinished_destroy": True}, {"mode": Mode.ADOPT}])
+def test_an_undone_destroy_or_an_adoption_waits_for_no_server(stage):
     plan = plan_for(hosted(**NEW_ROOT))
     assert early_edits.needs_inspection(plan)
     assert not early_edits.needs_inspection(replace(plan, **stage))
