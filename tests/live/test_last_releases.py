@@ -93,6 +93,7 @@ def test_only_a_visible_learner_restarts_and_patroni_is_continued(
         assert processes(nodes, 4) == running
 
     pair.run_on_both("systemctl stop patroni")
+    stack.edit(etcd_accept_demotion=["main"])  # Its keys outlive it for a while.
     stack.edit(etcd_safeguard=False, etcd_restore={"from": backup, "number": 1})
     stack.up()
     assert advertised_urls(connect(stack)) == hidden

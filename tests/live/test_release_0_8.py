@@ -57,6 +57,7 @@ def test_cluster_and_patroni_are_continued(pair, person, project, connect, tmp_p
         story.change_password()
 
     pair.run_on_both("systemctl stop patroni")
+    stack.edit(etcd_accept_demotion=["main"])  # Its keys outlive it for a while.
     stack.edit(etcd_restore={"from": backup, "number": 1})
     stack.up()
     connect(stack).assert_one_healthy_cluster(*NAMES)
