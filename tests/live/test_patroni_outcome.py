@@ -63,10 +63,10 @@ def test_only_an_update_that_has_touched_something_waits(project, pair, connect,
         with new_host_keys(pair.lab, pair.numbers[1]):
             assert WITHOUT_WAIT in story.up()
             assert "not every server is up to date" in story.output
-            stack.edit(etcd_snapshot_count=20000)
+            stack.edit(etcd_snapshot_count=20000, etcd_accept_demotion=["main"])
             said = words(stack.pulumi("up", "--yes"))
             assert said.index("gets no new files for now") < said.index(SAME)
-        assert SAME in story.up(etcd_repair=1)
+        assert SAME in story.up(etcd_repair=1, etcd_accept_demotion=[])
         stack.write(stack.config | {"sshTransport": "openssh"})
         stack.action("switch-transport")
         story.up()
