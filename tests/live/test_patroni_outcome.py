@@ -36,13 +36,13 @@ def test_the_closing_words_tell_a_kept_primary_from_one_that_was_cut_off(project
     with ExitStack() as closed_ports:
         for position, how in enumerate((DROP, PROHIBIT, REJECT)):
             closed_ports.enter_context(no_forwarding(pair.lab, FIRST + position, how))
-        stack.edit(etcd_snapshot_count=20000, etcd_root_password_generation=2)
+        stack.edit(etcd_snapshot_count=20000, etcd_root_password_generation=2, etcd_safeguard=False)
         above, closing = words(stack.attempt("up", "--yes", "--skip-preview")).split(SAME)
         assert "demotes its primary" in above
         assert "demotes its primary" not in closing
         assert "give the new one to programs" in closing
-        unconfirmed = words(stack.attempt("destroy", "--skip-preview"))
-        assert "serves the running PostgreSQL cluster main." in unconfirmed
+        refused = words(stack.attempt("destroy", "--skip-preview"))
+        assert "a destroy would demote its primary in scope main" in refused
 
     # Pulumi removes the user after all other steps, and the leader's key outlives the update.
     leader = pair.leader
@@ -82,6 +82,8 @@ def test_only_an_update_that_has_touched_something_waits(project, pair, connect,
 
 def test_a_confirmed_destroy_ends_with_the_loss_of_the_primary(project, pair, tmp_path):
     stack = start_cluster_and_pair(project, pair, tmp_path, **SHORT_TIMES)
+    stack.edit(etcd_safeguard=False, etcd_accept_demotion=["main"])
+    stack.up()
     said = words(stack.attempt("destroy", "--yes", "--skip-preview"))
     assert "warning: cluster etcd serves the running PostgreSQL cluster main." in said
     assert "warning: cluster etcd is gone. PostgreSQL cluster main " in said.partition("Done.")[2]
