@@ -97,7 +97,7 @@ def test_no_option_takes_that_member_away_except_an_accepted_demotion(pair, node
 
             declare(stack, pair, 2, 3, 4)
             assert "the update will fail before it removes etcd-1," in words(stack.preview())
-            printed = stack.action("up", "--yes", "--continue-on-error", check=False)
+            printed = in_project(stack, "etcd-cluster up --yes -- --continue-on-error", status=1)
             print(printed)
             assert KEPT in " ".join(printed.split())
             assert not re.search("at the end|etcd-1 left", printed)
