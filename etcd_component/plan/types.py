@@ -251,6 +251,8 @@ class RestorePlan:
 
     The user must keep their machines from serving the former data.
     """
+    declared_scopes: tuple[str, ...]
+    """The prefixes of Patroni's clients. Their election is held even if the backup lacks them."""
 
 
 @dataclass(frozen=True, slots=True)

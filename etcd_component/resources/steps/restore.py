@@ -17,7 +17,6 @@ import pulumi
 from etcd_component.model import Cluster
 from etcd_component.model.backup import Restore
 from etcd_component.model.resource_names import RESTORE_STEPS, Step
-from etcd_component.plan.restore.held_elections import declared_prefixes
 from etcd_component.plan.types import ClusterPlan, RestorePlan
 from etcd_component.remote_agent.command_line import DIRECTORY
 from etcd_component.render import access, root_certificate
@@ -72,7 +71,7 @@ def register(
     logins = pulumi.Output.all(root.logins, passed).apply(lambda known: known[0])
     options = [
         ("--others", str(len(others))),
-        *(("--declared-scope", each) for each in declared_prefixes(cluster)),
+        *(("--declared-scope", each) for each in restore.declared_scopes),
     ]
     switched = _run(first, "restore-switch", wanted, [*ready, *stopped], *options, stdin=logins)
     return [
