@@ -109,7 +109,7 @@ def parse(text):
     if names and not unknown:
         return names
     problem = f"There is no feature {unknown}." if unknown else "No feature is named."
-    rows = (f"  {name:18} {feature.description}" for name, feature in FEATURES.items())
+    rows = (f"  {name:18} {feature.description}" for name, feature in sorted(FEATURES.items()))
     raise ArgumentTypeError(
         "\n".join([f"{problem} Run `make test-feature FEATURE=NAME` with one of these:", *rows])
     )
