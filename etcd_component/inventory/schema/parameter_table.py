@@ -51,6 +51,7 @@ _IDENTITY: Final = (
         " option raises the limit.",
         example=True,
         level=_BOTH,
+        effect=Effect.RESTART,
     ),
     Parameter(
         "etcd_zone",
