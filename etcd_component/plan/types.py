@@ -253,6 +253,10 @@ class RestorePlan:
     """
     declared_scopes: tuple[str, ...]
     """The prefixes of Patroni's clients. Their election is held even if the backup lacks them."""
+    known_scopes: tuple[str, ...]
+    """The prefixes of the scopes that were found, and of the other declared ones."""
+    expected_holds: tuple[str, ...]
+    """Those of `known_scopes` whose current keys were not found on most voters."""
 
 
 @dataclass(frozen=True, slots=True)

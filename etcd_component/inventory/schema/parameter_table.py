@@ -51,7 +51,7 @@ _IDENTITY: Final = (
         " option raises the limit.",
         example=True,
         level=_BOTH,
-        effect=Effect.RESTART,
+        effect=_RESTART,
     ),
     Parameter(
         "etcd_zone",

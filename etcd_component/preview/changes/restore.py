@@ -5,7 +5,6 @@ from dataclasses import replace
 
 from etcd_component.advice.text import Text, join, parameter
 from etcd_component.model import Cluster, Restore
-from etcd_component.plan.restore.held_elections import expected_holds, known_prefixes
 from etcd_component.plan.types import ClusterPlan, RestorePlan
 from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.shared.backups.backup_names import BackupName
@@ -42,9 +41,9 @@ def describe_replacement(plan: ClusterPlan, restore: RestorePlan, others: Sequen
         ("Also", others),
         ("Lost", [*_losses(plan, restore)]),
         ("Kept", [*_copies(plan, restore)]),
-        ("PostgreSQL", [*_effects_on_patroni(plan.cluster, wanted)]),
+        ("PostgreSQL", [*_effects_on_patroni(restore)]),
         *(("To do", [each]) for each in fence_warnings(restore)),
-        ("To do", [*_ending_of_holds(plan.cluster, wanted)]),
+        ("To do", [*_ending_of_holds(restore)]),
     ]
     lines = (f"{label}: " + join("; ", parts) for label, parts in rows if parts)
     return join(".\n  ", [f"ALL DATA IS REPLACED by {_describe_source(wanted, plan.now)}", *lines])
@@ -72,25 +71,25 @@ def _has_data(plan: ClusterPlan) -> bool:
     return plan.previous.is_formed and bool(plan.staying)
 
 
-def _effects_on_patroni(cluster: Cluster, wanted: Restore) -> Iterator[str]:
-    scopes = known_prefixes(cluster, wanted)
+def _effects_on_patroni(restore: RestorePlan) -> Iterator[str]:
+    scopes = restore.known_scopes
     if not scopes:
         yield "Patroni's keys, if there are any, do not go back in time"
-        if wanted.current_scopes is None:
+        if restore.wanted.current_scopes is None:
             yield "without current keys, its election is held"
         return
     where = f"{', '.join(scopes[:_NAMED_SCOPES])} and any other scope"
     yield f"Patroni's keys in {where} do NOT GO BACK IN TIME"
     yield "a running primary takes its lock again"
-    if held := expected_holds(cluster, wanted):
+    if held := restore.expected_holds:
         yield (
             f"THE ELECTION IS HELD in {some_of(held, _NAMED_SCOPES)}, whose current keys are lost"
             " or may be outdated, so that no lagging replica becomes the primary"
         )
 
 
-def _ending_of_holds(cluster: Cluster, wanted: Restore) -> Iterator[str]:
-    if expected_holds(cluster, wanted):
+def _ending_of_holds(restore: RestorePlan) -> Iterator[str]:
+    if restore.expected_holds:
         yield f"after the update, {HOW_TO_END_EACH}"
 
 

@@ -11,7 +11,6 @@ from typing import Any
 import pulumi
 
 from etcd_component.advice.message import Rank
-from etcd_component.plan.restore import held_elections
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering
@@ -32,14 +31,13 @@ def report(
     """Schedule the message. The arguments are those of `primaries.report`."""
     if plan.restore is None or pulumi.runtime.is_dry_run() or sdk.is_mocked():
         return
-    cluster, wanted = plan.cluster, plan.restore.wanted
+    cluster, restore = plan.cluster, plan.restore
 
     async def show(known: Sequence[Any]) -> Any:
         updated = primaries.updated_cluster(cluster, *known[2:])
-        prefixes = held_elections.known_prefixes(cluster, wanted)
-        after = await asyncio.to_thread(_read, updated, prefixes)
+        after = await asyncio.to_thread(_read, updated, restore.known_scopes)
         # After a failed step, the restore may not have written anything.
-        expected = [] if known[0] else held_elections.expected_holds(cluster, wanted)
+        expected = () if known[0] else restore.expected_holds
         if text := describe_holds(cluster.name, after, expected):
             display.summary(text, Rank.URGENT)
 
