@@ -92,12 +92,15 @@ def classify(stack: StackPlan, plan: ClusterPlan) -> Steps:
 def recovers_cluster(stack: StackPlan, plan: ClusterPlan) -> bool:
     """Return whether the update recovers the whole cluster, and so waits for no database server.
 
-    A restore that has not begun is such a recovery only if the cluster takes no writes.
+    A restore that has not begun is such a recovery only if the cluster takes no writes. So is an
+    update that gives up a restore and has another edit.
     """
-    if is_certain(plan) or not plan.restore:
+    if is_certain(plan) or not plan.may_recover_cluster:
         return is_certain(plan)
     seen = stack.observed.patroni.get(plan.cluster.name)
-    return bool(seen is None or seen.write_obstacle or plan.previous.restoring)
+    if seen is None or seen.write_obstacle:
+        return True
+    return bool(plan.previous.restoring) if plan.restore else seen.is_unread
 
 
 def is_certain(plan: ClusterPlan) -> bool:
@@ -105,10 +108,14 @@ def is_certain(plan: ClusterPlan) -> bool:
 
     The nodes refuse the restore from a survivor while the cluster has a leader.
     """
-    if not plan.restore:
-        return plan.may_recover_cluster
-    is_down = plan.restore.wanted.survivor or plan.pki.expired_ca or plan.unfinished_destroy
-    return bool(is_down or plan.previous.serving_restored_data)
+    if plan.pki.expired_ca or plan.unfinished_destroy:
+        return True
+    if plan.restore:
+        return bool(plan.restore.wanted.survivor or plan.previous.serving_restored_data)
+    # A restore may have failed before it stopped any member, so that the cluster still serves.
+    return bool(plan.abandoned_restore) and not (
+        plan.restarting or plan.moving or plan.leaving or logins.edits_users(plan)
+    )
 
 
 def ends_alarm(stack: StackPlan, plan: ClusterPlan) -> bool:

@@ -112,3 +112,24 @@ def test_without_a_quorum_the_repair_passes_and_the_edit_beside_it_does_not(
     refused(stack, "To deal with etcd-2 and etcd-3 first", etcd_snapshot_count=20000)
     stack.up()
     connect(stack).assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
+
+
+@pytest.mark.slow
+def test_a_restore_passes_beside_a_member_that_has_started_without_a_quorum(
+    nodes, project, connect, tmp_path
+):
+    clients = {"etcd_clients": {"pg": {"kind": "patroni", "prefix": "/service/pg-0/"}}}
+    stack, snapshot = project.running(inventory(nodes, 3, **clients)), tmp_path / "snapshot.db"
+    etcdctl = connect(stack)
+    etcdctl("put", "kept", "yes")
+    saved = etcdctl.run("snapshot", "save", str(snapshot), ETCDCTL_ENDPOINTS=etcdctl.endpoints[0])
+    assert saved.returncode == 0, saved.stderr
+    for position in range(3):
+        shell(nodes, nodes.address(position), "systemctl stop etcd")
+    # The member opens its client port, but answers nothing there.
+    shell(nodes, nodes.address(0), "systemctl start --no-block etcd")
+    restore = {"from": str(snapshot), "number": 1}
+    lost = {"etcd_lost": True}
+    write_hosts(stack, nodes, {1: {}, 2: lost, 3: lost}, etcd_restore=restore, **clients)
+    stack.up()
+    assert connect(stack)("get", "kept", "--print-value-only") == "yes"

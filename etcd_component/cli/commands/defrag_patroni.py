@@ -86,7 +86,7 @@ class PatroniCheck:
         keys = self._read_keys(has_learner=not all(each.is_voter for each in members))
         reading, step = keys.reading, Interruption("defragmentation", (voter.name,), is_brief=True)
         self._scopes = reading.scopes or self._scopes
-        self._is_unused = not (self._declared or self._scopes)
+        self._is_unused = not (self._declared or self._scopes or keys.is_unread)
         if keys.is_unread:
             return Assessment([*self._find_unread(reading)], (), keys.write_obstacle)
         reading = replace(

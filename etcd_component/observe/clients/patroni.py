@@ -36,7 +36,7 @@ def observe(stack: StackPlan) -> dict[str, PatroniView]:
     plans = [
         plan
         for plan in stack.clusters
-        if _is_managed(stack, plan) and _is_due(seen.get(plan.cluster.name))
+        if _is_managed(stack, plan) and _is_due(stack, plan)
         if _needs_keys(stack, plan)
     ]
     views = for_each(partial(_read_view, stack), plans)
@@ -86,10 +86,15 @@ def _is_managed(stack: StackPlan, plan: ClusterPlan) -> bool:
     return not plan.adopting or stack.observed.to_adopt.get(plan.cluster.name) == {}
 
 
-def _is_due(seen: PatroniView | None) -> bool:
-    return seen is None or (
-        not seen.is_unread and time.monotonic() - seen.reading.ended > _FRESH_SECONDS
-    )
+def _is_due(stack: StackPlan, plan: ClusterPlan) -> bool:
+    if (seen := stack.observed.patroni.get(plan.cluster.name)) is None:
+        return True
+    if not seen.is_unread:
+        return time.monotonic() - seen.reading.ended > _FRESH_SECONDS
+    # A failed reading is slow, so repeat it only if a voter's machine may have booted since.
+    machines = (each for each in stack.observed.machines if each.name in plan.members)
+    may_have_booted = any(each.is_new or each.is_replaced or each.moves for each in machines)
+    return may_have_booted and not stack.run.is_preview
 
 
 def _needs_keys(stack: StackPlan, plan: ClusterPlan) -> bool:

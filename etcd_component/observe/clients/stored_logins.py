@@ -19,6 +19,7 @@ from etcd_component.plan import recovery
 from etcd_component.plan.delivery import login_verdicts, reachability, tokens
 from etcd_component.plan.members.up_to_date import is_up_to_date
 from etcd_component.plan.observations import LoginsView
+from etcd_component.plan.patroni.unread_keys import declared_prefixes
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, Mode, StackPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
@@ -40,8 +41,9 @@ def observe(stack: StackPlan) -> dict[str, LoginsView]:
     """Test the logins in clusters whose update may invalidate the token of a Patroni in `hosts`."""
     plans = [
         plan
-        for plan in _plans_with_patroni(stack)
-        if plan.may_recover_cluster or tokens.may_end(stack, plan)
+        for plan in _running_plans(stack)
+        if login_verdicts.prefixes(plan)
+        and (plan.may_recover_cluster or tokens.may_end(stack, plan))
     ]
     views = for_each(lambda plan: _observe_cluster(stack, plan), plans)
     return {plan.cluster.name: view for plan, view in zip(plans, views, strict=True)}
@@ -49,7 +51,7 @@ def observe(stack: StackPlan) -> dict[str, LoginsView]:
 
 def find_pending_restarts(stack: StackPlan) -> list[str]:
     """Return the members that will restart because of a manual edit or an unrecorded join."""
-    plans = {plan.cluster.name: plan for plan in _plans_with_patroni(stack)}
+    plans = {plan.cluster.name: plan for plan in _running_plans(stack) if declared_prefixes(plan)}
 
     def is_pending(member: MemberPlan) -> bool:
         instance = member.instance
@@ -69,13 +71,11 @@ def find_pending_restarts(stack: StackPlan) -> list[str]:
     return [each.name for each in compress(asked, for_each(is_pending, asked))]
 
 
-def _plans_with_patroni(stack: StackPlan) -> list[ClusterPlan]:
+def _running_plans(stack: StackPlan) -> list[ClusterPlan]:
     return [
         plan
         for plan in stack.clusters
-        if plan.mode is not Mode.CREATE
-        and login_verdicts.prefixes(plan)
-        and stack.run.may_update(plan.cluster.name)
+        if plan.mode is not Mode.CREATE and stack.run.may_update(plan.cluster.name)
     ]
 
 

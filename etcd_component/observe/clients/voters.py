@@ -4,7 +4,6 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from etcd_component.debug_log.errors import log_ignored
-from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.clients import scopes
@@ -15,7 +14,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.ssh.errors import WorkstationError
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import stored_scopes
-from etcd_component.status.collect.scopes import ScopeReader
+from etcd_component.status.collect.scopes import ScopeReader, lack_quorum, may_serve_unseen
 
 
 def read_with_health(plan: ClusterPlan, read: Callable[..., PatroniView]) -> PatroniView:
@@ -45,17 +44,16 @@ def explain_failure(
         return replace(view, lacks_certificate=True)
     answering = {name: each for name, each in voters.items() if not each.error}
     has_quorum = any(each.healthy for each in answering.values())
-    rejecting = {name for name, e in voters.items() if e.reached and e.error and not e.is_silent}
-    # A voter that could not be asked, or that rejects this machine's handshake, may serve others.
-    unknown = rejecting | {name for name, each in voters.items() if not each.was_queried}
+    unknown = {name for name, each in voters.items() if may_serve_unseen(each)}
     running = {name for name, each in answering.items() if each.healthy or not has_quorum}
-    may_have_quorum = has_quorum or len(unknown) >= quorum(len(voters))
+    recorded, _ = scopes.find_members(record)
+    lost = sum(not (each.learner or each.name in voters) for each in recorded.members)
     return replace(
         view,
         alarms=alarms,
         down=frozenset(voters.keys() - running - unknown),
-        lacks_quorum=not may_have_quorum,
-        lacks_certificate=bool(rejecting) and not has_quorum,
+        lacks_quorum=lack_quorum(voters, lost),
+        lacks_certificate=any(voters[name].reached for name in unknown) and not has_quorum,
     )
 
 

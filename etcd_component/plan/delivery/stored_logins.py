@@ -27,7 +27,8 @@ _NO_PAUSE = "A pause alone only postpones the demotion"
 def objections(stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps) -> Iterator[Objection]:
     """Object to ending the token of a Patroni that is unsafe, or whose server is silent."""
     seen = stack.observed.logins.get(plan.cluster.name, LoginsView())
-    if blocking := login_verdicts.find_blocking(plan, seen):
+    only_restores_login = steps.restores_login and not steps.has_ordinary
+    if not only_restores_login and (blocking := login_verdicts.find_blocking(plan, seen)):
         text = Coded(
             "stored-login-unsafe",
             "this update makes Patroni in {scopes} log in again, and it demotes its primary if"

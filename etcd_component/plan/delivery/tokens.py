@@ -70,10 +70,12 @@ def repaired_members(stack: StackPlan, plan: ClusterPlan, down: Collection[str])
 def can_take_back(plan: ClusterPlan) -> bool:
     """Return whether the user could revert the edit, so that no token would end.
 
-    That is impossible during a half-done operation, whose revert ends tokens too, and during the
-    renewal of a CA, which happens without an edit.
+    That is impossible during a half-done operation, whose revert ends tokens too. It is also
+    impossible for the renewal of a CA and for a migration, which happen without an edit.
     """
-    return not (plan.previous.under_way or is_half_applied(plan.previous) or plan.pki.trust.renewed)
+    previous = plan.previous
+    is_unasked = plan.pki.trust.renewed or previous.is_migrating
+    return not (previous.under_way or is_half_applied(previous) or is_unasked)
 
 
 def idle_rollouts(stack: StackPlan, plan: ClusterPlan) -> list[MemberPlan]:

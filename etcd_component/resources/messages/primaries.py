@@ -155,9 +155,15 @@ def _read_again(
     try:
         with scopes.ScopeReader(cluster, {}) as reader:
             read = partial(reader.read, [each.prefix for each in before.scopes])
-            if waits:
-                return renewals.wait_for_leaders(read, before)
-            return renewals.read_confirmed(read), None
+            after, stopped = (
+                renewals.wait_for_leaders(read, before)
+                if waits
+                else (renewals.read_confirmed(read), None)
+            )
+            # Without a quorum, even the login fails.
+            if after.error and scopes.lack_quorum(reader.query_voters()[0]):
+                return ScopesReading(is_stale=True), stopped
+            return after, stopped
     except WorkstationError as error:
         return ScopesReading(error=str(error)), set()
     except Exception as error:  # noqa: BLE001 - a crash here must not fail a finished update

@@ -35,6 +35,8 @@ class ObservedMember:
     """Why it did not answer; empty if it did."""
     is_silent: bool = False
     """Whether it accepts connections without answering, as while it defragments at its start."""
+    stalls_handshake: bool = False
+    """Whether its port is open, but TLS gets no answer, as from its start until it has a quorum."""
     is_unresolved: bool = False
     """Whether `etcd-cluster status` could not resolve the member's host name."""
     token_refused: bool = False

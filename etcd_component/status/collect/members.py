@@ -142,6 +142,7 @@ def query_member(
             error=_describe_error(error),
             reached=reached,
             is_silent=reached and isinstance(error, AnswerTimeout),
+            stalls_handshake=not reached and isinstance(error, AnswerTimeout),
             is_unresolved=isinstance(error, Unresolved),
             expired=isinstance(error, CertificateExpired),
             certificate=der,

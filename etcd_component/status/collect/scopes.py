@@ -18,6 +18,7 @@ from etcd_component.etcd_api.caller import Caller
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused, Unreachable, WrongPassword
 from etcd_component.etcd_api.members import Member, parse_alarms, parse_members
+from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
@@ -160,25 +161,38 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
         if login := self._logins.get(voter.name, voter.login):
             with ignoring(InspectionError):
                 routes.append(partial(relay.dial, client.prepare(login, keys / voter.name)))
-        is_closed = False
+        is_down = False
 
         def dial(route: members.Dial, host: str, port: int, seconds: float) -> socket.socket:
-            nonlocal is_closed
+            nonlocal is_down
             try:
                 return route(host, port, seconds)
             except Unreachable as error:
-                is_closed |= isinstance(error, ConnectionRefused | relay.RelayedError)
+                is_down |= isinstance(error, ConnectionRefused | relay.RelayedError)
                 raise
 
         for route, url in product(routes, filter(None, (voter.client_url, voter.former_url))):
             if (seen := members.query_member(url, tls, partial(dial, route))).reached:
                 return seen, "" if seen.error else members.query_alarm(url, tls, route)
-        return ObservedMember(error="its port is closed") if is_closed else ObservedMember(), ""
+            is_down |= seen.stalls_handshake
+        return ObservedMember(error="its port does not serve") if is_down else ObservedMember(), ""
 
     def _close(self) -> None:
         if self._session:
             self._session.connection.close()
             self._session = None
+
+
+def lack_quorum(voters: Mapping[str, ObservedMember], lost: int = 0) -> bool:
+    """Return whether the voters' answers rule a quorum out. `lost` counts those not asked."""
+    if any(each.healthy for each in voters.values() if not each.error):
+        return False
+    return sum(map(may_serve_unseen, voters.values())) < quorum(len(voters) + lost)
+
+
+def may_serve_unseen(voter: ObservedMember) -> bool:
+    """Return whether a voter could not be asked, or rejects this machine's handshake."""
+    return not voter.was_queried or bool(voter.reached and voter.error and not voter.is_silent)
 
 
 def _key_directory() -> tempfile.TemporaryDirectory[str]:

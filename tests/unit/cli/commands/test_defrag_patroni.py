@@ -1,6 +1,7 @@
 """`etcd-cluster defrag` stops no voter unless each running Patroni keeps etcd."""
 
 from dataclasses import replace
+from itertools import chain, repeat
 from types import SimpleNamespace
 
 import pytest
@@ -50,6 +51,7 @@ def defrag(fake, monkeypatch, capsys):
         logins=(REJECTED,),
         version="3.6.4",
         reading=READING,
+        earlier=(),
         alarms=set,
         rolled_out=True,
         closed=(),
@@ -79,7 +81,8 @@ def defrag(fake, monkeypatch, capsys):
             desired, "read", lambda *_: [replace(formed, members=members, **fields)]
         )
         monkeypatch.setattr(servers, "visit", visit)
-        monkeypatch.setattr(scopes.ScopeReader, "read", lambda *_, **__: reading)
+        readings = chain(earlier, repeat(reading))
+        monkeypatch.setattr(scopes.ScopeReader, "read", lambda *_, **__: next(readings))
         monkeypatch.setattr(scopes.ScopeReader, "alarms", lambda _: alarms())
         applied = state_of(recorded(cluster(3, accept_demotion=accepted))) if accepted else state
         status = run("defrag", "test", *flags, state=applied)[0]
@@ -186,6 +189,10 @@ def test_a_silent_server_without_a_member_key_is_not_asked(defrag):
 
 def test_unread_keys_do_not_matter_without_patroni(defrag):
     assert defrag(reading=UNREAD, patroni_clients={}).ends == (0, 3)
+
+
+def test_one_failed_reading_does_not_end_the_search_for_an_undeclared_patroni(defrag):
+    assert "login of the primary db-1" in defrag(earlier=[UNREAD], patroni_clients={}).text
 
 
 @pytest.mark.parametrize("excuse", [{"is_paused": True}, {"is_failsafe": True}, {"leader": ""}])

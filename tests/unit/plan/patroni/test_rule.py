@@ -187,6 +187,12 @@ def test_a_half_done_restart_repairs_first_and_then_fails():
     assert rule.find_deferral(stack, *stack.clusters).serving == {"etcd-1"}
 
 
+def test_so_does_a_migration_whose_restarts_no_edit_can_take_back():
+    stack = with_previous(update(used(), RESTART(used()), SURVIVOR), is_migrating=True)
+    assert refusals(stack) == []
+    assert rule.find_deferral(stack, *stack.clusters).serving == {"etcd-1"}
+
+
 def test_a_half_done_restart_first_renews_the_certificate_that_locks_the_stack_out():
     stack = update(used(), RESTART(used()), replace(UNREAD, lacks_certificate=True))
     assert "To run the recovery first" in str(*refusals(stack))

@@ -7,12 +7,17 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.advice.message import Rank
+from etcd_component.model import Restore
+from etcd_component.observe.clients import patroni
 from etcd_component.observe.clients import stored_logins as observer
 from etcd_component.observe.nodes import last_sound_data, unreachable
 from etcd_component.plan.delivery import tokens
+from etcd_component.plan.observations import HostingMachine, PatroniView
 from etcd_component.plan.types import MemberAction, MovePlan, Removal
 from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.facts import Facts
+from etcd_component.ssh.connections.probe import Answer
 from etcd_component.state.records.credential_rotation import CredentialRotations
 from etcd_component.state.records.machine import Counters
 from etcd_component.state.saved_plan import SavedPlan
@@ -23,7 +28,7 @@ from tests.unit.helpers.clients.simulated_servers import (
     REVOCATION,
 )
 from tests.unit.helpers.codes import Code
-from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.resources.delivery.logins import (
     CLIENT,
@@ -32,6 +37,9 @@ from tests.unit.resources.delivery.logins import (
     REFUSED,
     RESTART,
     RIGHT,
+    SIGNED,
+    UNCHECKED,
+    UNREAD,
     WRONG,
     adopting,
     deferral,
@@ -41,6 +49,7 @@ from tests.unit.resources.delivery.logins import (
     model,
     review,
     signed,
+    state,
     with_access,
     with_plan,
     with_previous,
@@ -256,8 +265,8 @@ def test_the_last_sound_data_does_not_leave_in_a_deferral(world, monkeypatch):
 
 def with_rollout(stack, **fields):
     instances = {**stack.clusters[0].previous.instances}
-    last = instances["etcd-3"]
-    instances["etcd-3"] = replace(last, rollout=replace(last.rollout, **fields))
+    last = instances[max(instances)]
+    instances[last.name] = replace(last, rollout=replace(last.rollout, **fields))
     return with_previous(stack, instances=instances)
 
 
@@ -389,3 +398,58 @@ def test_a_warning_of_a_login_that_may_cost_the_primary_is_urgent(world):
     world.program, world.login = {}, {"is_loaded": True, "is_rejected": False}
     (warning,) = review(edit(**RESTART))
     assert (warning, warning.rank) == (Code("stored-login-unchecked"), Rank.URGENT)
+
+
+NO_KEYS = PatroniView(ScopesReading(error="no member accepts root's login"))
+
+
+def test_a_restore_asks_the_voters_again_once_their_new_machines_have_booted(world, monkeypatch):
+    world.keys, stack = NO_KEYS, edit(restore=Restore(1, "latest"))
+    with monkeypatch.context() as booting:
+        booting.setattr(world, "_status", lambda _: ObservedMember())
+        stack = having_seen(stack, patroni=patroni.observe(stack))
+    assert review(stack) == UNREAD
+    instances = stack.clusters[0].cluster.instances
+    world.down = {each.name for each in instances}
+    machines = (
+        HostingMachine(e.name, e.node, e, is_new=False, is_replaced=True) for e in instances
+    )
+    booted = {each: Answer(each.node.login) for each in machines}
+    assert review(having_seen(stack, machines=booted)) == UNCHECKED
+
+
+def test_lost_voters_count_for_the_quorum_that_a_restore_may_interrupt(world, monkeypatch):
+    expired = ObservedMember(error="its certificate has expired", reached=True)
+    monkeypatch.setattr(world, "_status", lambda _: expired)
+    world.keys, whole = NO_KEYS, model(restore=Restore(1, "latest"))
+    assert review(stack_plan_of(state(), whole)) == UNREAD
+    survivor, *others = whole.instances
+    instances = survivor, *(replace(each, lost=True) for each in others)
+    assert review(stack_plan_of(state(), replace(whole, instances=instances))) == UNCHECKED
+
+
+def test_an_unsafe_login_does_not_keep_the_stack_from_getting_its_own_back(world):
+    world.program, world.keys = (
+        {"is_foreign": True},
+        replace(world.keys, has_new_root_password=True),
+    )
+    by_hand = {"root_password": "set by hand", "root_password_generation": 2}
+    assert review(edit(**by_hand)) == LEFT
+    assert review(edit(**by_hand, **RESTART)) == REFUSED
+
+
+@pytest.mark.parametrize("changes", [RESTART, {"size": 2}, {"users": SIGNED["users"]}])
+def test_an_edit_beside_a_restore_that_is_given_up_stays_ordinary(world, changes):
+    world.program, stack = {"is_foreign": True}, with_plan(edit(**changes), abandoned_restore=1)
+    assert review(stack) == REFUSED
+    world.keys, world.down = NO_KEYS, {"etcd-2", "etcd-3"}
+    assert review(stack) == UNCHECKED
+
+
+def test_a_manual_edit_of_the_only_voter_counts_for_a_patroni_without_hosts(world, monkeypatch):
+    monkeypatch.setattr(world, "view", lambda: world.keys)
+    monkeypatch.setattr(nodes, "inspect", lambda *_: Facts("", "", "", runs_the_files=False))
+    alone = {"size": 1, "clients": (replace(CLIENT, delivery=None),)}
+    stack = stack_plan_of(state(**alone), model(**alone))
+    assert review(stack) == []
+    assert review(with_rollout(stack, is_current=False)) == [Code("stop-without-quorum")]

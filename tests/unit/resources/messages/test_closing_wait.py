@@ -19,6 +19,7 @@ from etcd_component.resources.messages import primaries
 from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
 from etcd_component.resources.steps import leader_zone
 from etcd_component.resources.steps.servers import Servers
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import DeliveryReport
@@ -256,3 +257,23 @@ def test_a_package_for_another_language_only_warns(switch_over, shown, monkeypat
     with switch_over():
         pass
     assert [each.code for each in shown] == [""]
+
+
+@pytest.mark.parametrize(
+    ("voter", "lost"),
+    [
+        (ObservedMember(error="", reached=True), ["main"]),
+        (ObservedMember(error="its port is closed"), ["main"]),
+        (ObservedMember(error="", reached=True, healthy=True), []),
+        (ObservedMember(), []),
+    ],
+)
+def test_an_update_that_leaves_no_quorum_for_a_login_has_lost_the_primary(monkeypatch, voter, lost):
+    reader = SimpleNamespace(
+        read=lambda _: ScopesReading(error="no member accepts root's login"),
+        query_voters=lambda: ({"etcd-1": voter}, set()),
+    )
+    monkeypatch.setattr(primaries.scopes, "ScopeReader", lambda *_: nullcontext(reader))
+    monkeypatch.setattr(primaries.renewals, "_ELECTION_SECONDS", 0)
+    after = primaries._read_again(led_by("a"), None, waits=True)
+    assert primaries.find_lost_primaries(led_by("a"), *after, ()) == lost

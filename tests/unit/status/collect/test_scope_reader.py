@@ -1,10 +1,13 @@
 """The scopes are read at whichever voter answers, and a failure never passes for no scopes."""
 
 import json
+import socket
+from types import SimpleNamespace
 
 import pytest
 
 from etcd_component.etcd_api import hidden_urls
+from etcd_component.etcd_api.errors import ConnectTimeout
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.status.collect import members
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
@@ -80,3 +83,23 @@ def test_only_the_learners_that_are_not_hidden_are_queried(servers):
         assert scopes.can_log_in()
         (found,) = scopes.query_visible_learners()
     assert (found.name, found.version, found.error) == ("visible", "3.6.16", "")
+
+
+@pytest.mark.usefixtures("servers")
+def test_a_voter_that_waits_for_a_quorum_is_down_and_a_dead_machine_is_unknown(monkeypatch):
+    def dial(host, port, seconds):
+        if port != waiting.getsockname()[1]:
+            raise ConnectTimeout("no connection")
+        return socket.create_connection((host, port), seconds)
+
+    monkeypatch.setattr(members, "dial_directly", dial)
+    monkeypatch.setattr(members.query_member, "__defaults__", (dial, 0.1))
+    # etcd opens its client port at once, but accepts no connection until it has had a quorum.
+    with socket.create_server(("127.0.0.1", 0)) as waiting:
+        ports = waiting.getsockname()[1], 1
+        voters = [SimpleNamespace(port=each, url=f"https://127.0.0.1:{each}") for each in ports]
+        found, _ = reader(voters).query_voters()
+    assert [(each.was_queried, each.reached) for each in found.values()] == [
+        (True, False),
+        (False, False),
+    ]
