@@ -31,7 +31,7 @@ _TAKE_ACCESS = table.MAY_DEMOTE - {table.ALL_ENDPOINTS, table.ADOPTION}
 
 
 @dataclass(frozen=True, slots=True)
-class Steps:
+class ClassifiedSteps:
     """What an update does to a running cluster, divided into recovery and ordinary steps."""
 
     repaired: tuple[str, ...] = ()
@@ -65,7 +65,7 @@ def is_recovery(stack: StackPlan, plan: ClusterPlan) -> bool:
     return steps.has_recovery and not steps.has_ordinary
 
 
-def classify(stack: StackPlan, plan: ClusterPlan) -> Steps:
+def classify(stack: StackPlan, plan: ClusterPlan) -> ClassifiedSteps:
     """Divide the steps of an update by what was observed. Unobserved voters count as serving."""
     seen = _view(stack, plan)
     down = not_serving(stack, plan)
@@ -80,7 +80,7 @@ def classify(stack: StackPlan, plan: ClusterPlan) -> Steps:
     elif not seen.is_unread:
         # While the keys cannot be read, a repair may be what makes a running voter usable again.
         stopping = sorted({*stopping, *tokens.repaired_voters(stack, plan, down)})
-    return Steps(
+    return ClassifiedSteps(
         repaired=tuple(tokens.repaired_members(stack, plan, down)),
         is_cure=is_cure,
         restores_login=_restores_login(plan, seen),

@@ -66,7 +66,7 @@ def endpoints_of_new_voters(plan: ClusterPlan) -> dict[str, str]:
 
 
 def find_interruptions(
-    stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps
+    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
 ) -> Iterator[tuple[Interruption, Reachability]]:
     """Yield the ordinary steps that take voters away, each with what Patroni reaches by then.
 

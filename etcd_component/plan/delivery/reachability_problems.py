@@ -33,7 +33,9 @@ _CHECKS_BY_HAND = {
 }
 
 
-def objections(stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps) -> Iterator[Objection]:
+def objections(
+    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
+) -> Iterator[Objection]:
     """Object to each step that could take the last voter away from a Patroni.
 
     A Patroni is named only for the first such step.

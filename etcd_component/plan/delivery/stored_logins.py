@@ -24,7 +24,9 @@ _NEXT_LINE = ".\n  "
 _NO_PAUSE = "A pause alone only postpones the demotion"
 
 
-def objections(stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps) -> Iterator[Objection]:
+def objections(
+    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
+) -> Iterator[Objection]:
     """Object to ending the token of a Patroni that is unsafe, or whose server is silent."""
     seen = stack.observed.logins.get(plan.cluster.name, LoginsView())
     only_restores_login = steps.restores_login and not steps.has_ordinary

@@ -84,7 +84,7 @@ def refuse_certain(stack: StackPlan) -> Iterator[PlanProblem]:
 
 
 def objections_to_pending_settings(
-    stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps
+    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
 ) -> Iterator[Objection]:
     """Object to restarts that may load a harmful setting or release of an earlier update.
 

@@ -21,7 +21,9 @@ from etcd_component.text.words import join_words
 _FAILSAFE = "Or turn its failsafe mode on, with `patronictl edit-config -s failsafe_mode=true`"
 
 
-def objections(stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps) -> Iterator[Objection]:
+def objections(
+    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
+) -> Iterator[Objection]:
     """Object to a restore, and to a restart or a move that leaves no quorum."""
     if (seen := stack.observed.patroni.get(plan.cluster.name)) is None:
         return

@@ -17,7 +17,9 @@ from etcd_component.state.records.cluster import ClusterRecord
 FIND_CAUSE = Text("{etcd-cluster:status} shows why they cannot be read, and how to correct that")
 
 
-def objections(stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps) -> Iterator[Objection]:
+def objections(
+    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
+) -> Iterator[Objection]:
     """Object to ordinary steps and harmful settings, which nothing shows to be safe."""
     seen = stack.observed.patroni.get(plan.cluster.name)
     if seen is None or not seen.is_unread:

@@ -19,7 +19,9 @@ from etcd_component.shared.patroni import learners
 from etcd_component.text.words import join_words
 
 
-def objections(stack: StackPlan, plan: ClusterPlan, steps: recovery.Steps) -> Iterator[Objection]:
+def objections(
+    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
+) -> Iterator[Objection]:
     """Object to stopping a voter while a running Patroni can pick a learner instead."""
     seen = stack.observed.patroni.get(plan.cluster.name)
     if seen is None or not (exposed := [each for each in seen.live if not each.stays_paused]):
