@@ -13,6 +13,7 @@ from tests.live.patroni_pair import (
     same_primary,
     start_with_hosts,
 )
+from tests.live.runs import assert_refused
 
 __all__ = ["pair"]
 
@@ -40,9 +41,10 @@ def test_only_an_acceptance_locks_out_a_primary_without_ssh(pair, project, conne
         stack.edit(etcd_clients={"vip-main": vip})
         assert "A pause only defers" in stack.up(check=False).text
         clients = {name: each | {"password_generation": 2} for name, each in clients.items()}
-        print(story.up(etcd_clients=clients))
-        assert silent in story.output
-        assert "pause the scope" not in story.output
+        stack.edit(etcd_clients=clients)
+        refusal = stack.up(check=False)
+        assert_refused(refusal, silent)
+        assert "patronictl pause" not in refusal.text
         assert "Success" in pair.patronictl("resume", "--wait")
         pair.wait_for_contact()
         assert all(map(story.is_accepted, former))

@@ -101,6 +101,9 @@ def test_a_server_that_is_down_keeps_its_login_and_certificate(story):
     leader, before = story.pair.leader, postgres_processes(story.pair)
     with writing_rows(story.pair) as rows:
         lab.kill(replica)
+        story.pair.eventually(
+            "the expiry of its key", lambda: len(story.pair.members_in_etcd()) == 1
+        )
         stack.edit(**story.changed(password_generation=2, cert_generation=2, revoked=[1]))
         stack.save_plan()
         output = story.up()

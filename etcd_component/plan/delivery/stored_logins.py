@@ -54,7 +54,9 @@ def objections(
             for each in silent
             for address, error in login_verdicts.silent_servers(each.scope, each.member, seen)
         }
-        ways = verification.merged_lines(failed.items())
+        ttl = max(each.scope.ttl for each in silent)
+        expiry = f"If Patroni no longer runs there, wait up to {ttl} s for its key to expire"
+        ways = [*verification.merged_lines(failed.items()), expiry]
         yield Objection(text, _scopes_of(silent), [*ways, _NO_PAUSE])
 
 

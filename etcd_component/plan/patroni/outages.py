@@ -89,7 +89,11 @@ def _describe(stopping: Sequence[str], scopes: Sequence[Scope]) -> Coded:
 
 def _unpaused_primaries(seen: PatroniView) -> list[Scope]:
     running = (each for each in seen.live if not each.stays_paused)
-    return [each for each in running if each.leader or any(s.is_primary for s in each.servers)]
+    return [
+        each
+        for each in running
+        if each.leader or any(server.is_primary and server.is_running for server in each.servers)
+    ]
 
 
 def _find_stops_without_quorum(

@@ -82,6 +82,15 @@ def test_replicas_alone_may_miss_a_restart():
     assert refusals(update(used(1), RESTART(used(1)), keys(scope(leader="")))) == []
 
 
+@pytest.mark.parametrize(("is_running", "found"), [(True, NO_PAUSE), (False, [])])
+def test_a_primary_without_its_lock_counts_unless_it_has_stopped(is_running, found):
+    former = Server("db1", is_primary=True, is_running=is_running)
+    assert (
+        refusals(update(used(), RESTORE(used()), keys(scope(leader="", servers=(former,)))))
+        == found
+    )
+
+
 @pytest.mark.parametrize(("before", "after"), [(1, 3), (3, 2)])
 def test_the_members_that_join_or_have_yet_to_leave_count_as_spare(before, after):
     assert refusals(update(used(before), RESTART(used(after)), READ)) == []

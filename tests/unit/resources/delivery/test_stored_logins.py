@@ -130,6 +130,7 @@ def test_a_silent_server_stops_the_update_while_its_member_has_a_key(world, addr
     world.machines[address].is_down = True
     assert (found := review(edit(**changes))) == SILENT
     assert f"{address} does not answer" in str(*found)
+    assert "for its key to expire" in str(*found)
     assert world.changes == []
     assert Code("stored-login-silent", members=address) in review(
         edit(**changes, accept_demotion=("main",))
