@@ -39,6 +39,8 @@ def _status(observation: Observation, member: DesiredMember) -> ObservedMember:
 
 
 def _may_have_data(observation: Observation, member: DesiredMember) -> bool:
+    if not (member.files or member.login):
+        return False  # Its host was already marked as lost when the cluster was created.
     facts = observation.inspected.get(member.name)
     if facts and member.files and facts.owner not in {"", member.files.owner}:
         return False

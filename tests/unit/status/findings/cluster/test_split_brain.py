@@ -75,6 +75,13 @@ def test_a_side_that_does_not_answer_may_have_writes(well, forced):
     assert sides(replace(seen, facts=seen.facts | {"etcd-3": "timed out"})) == SIDES
 
 
+def test_hosts_that_were_lost_before_the_cluster_was_created_are_no_side(forced):
+    first, *lost = forced.cluster.members
+    never_installed = (replace(each, files=None, login=None) for each in lost)
+    cluster = replace(forced.cluster, members=(first, *never_installed))
+    assert sides(replace(stopped(forced, {2: (), 3: ()}), cluster=cluster, facts={})) == []
+
+
 def test_members_that_were_removed_in_turn_are_no_side(well, forced):
     one, two, three = well.status.members
     for last in ((one, three), (one,)):
