@@ -21,9 +21,10 @@ _HIGHEST_POSITION = 2**63 - 1
 
 HOW_TO_END = (
     "start Patroni on every server that still exists, and wait until `patronictl list` shows them"
-    " all. A primary that still runs becomes the Leader by itself. If there is none, choose the"
-    " member with the highest TL, and then the highest LSN or lowest lag in any column, and run"
-    " `patronictl failover --candidate NAME --force{group}`"
+    " all. For one `ttl` after the restore, it may also show stopped ones, so wait at least that"
+    " long. A primary that still runs becomes the Leader by itself. If there is none, choose the"
+    " member with the highest TL, and then the highest LSN in any column (without one, the lowest"
+    " lag), and run `patronictl failover --candidate NAME --force{group}`"
 )
 """The steps that end a hold. `group` is empty, or the option that selects a Citus group."""
 HOW_TO_END_EACH = HOW_TO_END.format(group="") + " (for Citus, with `--group`)"
