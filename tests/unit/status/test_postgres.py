@@ -198,6 +198,19 @@ def test_past_and_foreign_rejections_are_no_problem(seen, scope, rejection, keys
     assert result.exit_status() == (keys not in {"", "-patroni-login"})
 
 
+@pytest.mark.parametrize(
+    ("scopes", "rejection", "status"),
+    [
+        ((), Rejection(HANDSHAKE, "10.9.9.9", "so"), 0),
+        ((), Rejection(LOGIN, "pg"), 1),
+        ((GONE,), Rejection(HANDSHAKE, "10.9.9.9", "so"), 1),
+    ],
+)
+def test_a_stranger_fails_no_status_for_a_patroni_that_never_ran(seen, scopes, rejection, status):
+    result = report(with_facts(seen, 2, rejections=(rejection,)), *scopes)
+    assert (result.exit_status(), result.exit_status(fail_on_postgres=True)) == (status, 1)
+
+
 def test_a_cured_rejection_does_not_ask_for_the_cure_again(seen):
     result = report(with_facts(seen, 2, rejections=(Rejection(LOGIN, "pg", age=9),)), MAIN)
     assert "has reached etcd since; only if this note stays, run `etcd-cluster" in words(result)
