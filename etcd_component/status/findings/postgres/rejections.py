@@ -57,9 +57,6 @@ def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFindi
     writers, is_cut_off = view.access.writers(scope.prefix), leaders.is_cut_off(scope, view)
     own = [each for each in view.rejections if _is_own(each, scope, writers)]
     found, label = _recent_rejections(own, scope), "the cause"
-    # Without its own rejection or any key, nothing shows that Patroni has ever run. The rejected
-    # client may then be a port scanner.
-    has_run = bool(found or scope.servers or scope.system_id)
     if is_cut_off and not found:
         others = [each for each in view.rejections if _may_be_own(each, writers, view)]
         found, label = _recent_rejections(others, scope) or own or others, "a possible cause"
@@ -74,7 +71,9 @@ def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFindi
         elif has_renewed:
             problem += ", but the leader has reached etcd since"
             remedy = Remedy("only if this note stays, {remedy}", remedy=remedy)
-        is_critical = has_run and not has_renewed
+        # If Patroni has never written a key, a failed handshake may as well be a port scanner's.
+        is_stranger = kind == HANDSHAKE and not (scope.servers or scope.system_id)
+        is_critical = not (has_renewed or is_stranger)
         yield StatusFinding(
             _TYPES[kind], problem, remedy, scope.name, note=has_renewed, is_critical=is_critical
         )
