@@ -202,6 +202,7 @@ def test_past_and_foreign_rejections_are_no_problem(seen, scope, rejection, keys
     ("scopes", "rejection", "status"),
     [
         ((), Rejection(HANDSHAKE, "10.9.9.9", "so"), 0),
+        ((), Rejection(PERMISSION, "", "/pg/main/a"), 0),
         ((), Rejection(LOGIN, "pg"), 1),
         ((GONE,), Rejection(HANDSHAKE, "10.9.9.9", "so"), 1),
     ],

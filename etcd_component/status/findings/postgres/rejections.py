@@ -71,8 +71,8 @@ def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFindi
         elif has_renewed:
             problem += ", but the leader has reached etcd since"
             remedy = Remedy("only if this note stays, {remedy}", remedy=remedy)
-        # If Patroni has never written a key, a failed handshake may as well be a port scanner's.
-        is_stranger = kind == HANDSHAKE and not (scope.servers or scope.system_id)
+        # Until Patroni has written a key, a failed handshake or write may be any other program's.
+        is_stranger = kind != LOGIN and not (scope.servers or scope.system_id)
         is_critical = not (has_renewed or is_stranger)
         yield StatusFinding(
             _TYPES[kind], problem, remedy, scope.name, note=has_renewed, is_critical=is_critical
