@@ -86,7 +86,11 @@ class Root:
 @pytest.mark.sampled(1)
 def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, former, tmp_path):
     today, past = (restore(programs, former[0], tmp_path / name, FIRST) for name in "ab")
-    keys = {"initialize": "7589012345678901234", "config": "\udcff" * 9000}
+    keys = {
+        "initialize": "7589012345678901234",
+        "status": '{"optime":1}',
+        "config": "\udcff" * 9000,
+    }
     login = {"name": "pg", "password": "new"}
     admin = {"name": "admin", "password": "new"}
     roles = {"pg": [RangePermission("readwrite", "/pg/", "/pg0").as_json()]}
@@ -105,7 +109,7 @@ def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, for
     assert current == {"/pg/": {**keys, "leader": ""}}
     assert unapplied.written_keys(today, database_file.read(file).index) == {}
     logged = unapplied.written_keys(today, 0)
-    assert {*logged} == {b"/pg/initialize", b"/pg/config", b"/pg/sync", b"/pg/leader"}
+    assert {*logged} == {f"/pg/{name}".encode() for name in (*keys, "sync", "leader")}
     assert [*unapplied.written_keys(today, logged[b"/pg/config"])] == [b"/pg/leader"]
 
     with serving(programs, past.parent) as call:
