@@ -122,7 +122,10 @@ def _compare_once(instance: Instance, declared: str) -> SplitCheck:
     # A member may also answer at a former address, so keep one account for each name.
     compared = [*{each.name: each for each in relevant}.values()]
     heard = {own.name, *(_resolve_name(each).name for each in accounts)}
-    silent = {peer.name for peer in by_url.values() if peer not in answers} - heard
+    # A peer that was recorded while it joined has no name there, so prefer the member lists.
+    names = {entry.peer_url: entry.label for each in compared for entry in each.members}
+    unanswered = (peer for peer in by_url.values() if peer not in answers)
+    silent = {names.get(peer.url, peer.name) for peer in unanswered} - heard
     return SplitCheck(
         sides.find(compared), tuple(sorted(silent & _names_with_data(instance, compared)))
     )

@@ -5,10 +5,13 @@ from types import SimpleNamespace
 
 import pytest
 
+from etcd_component.agent.decide.node_state import Seen
+from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.member.checks import split_brain
 from etcd_component.agent.member.process import start
 from etcd_component.agent.member.turns import gate
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system.waits import Waits
 from etcd_component.remote_agent import transcript
@@ -181,6 +184,14 @@ def test_a_silent_peer_that_no_member_lists_is_not_named(etcd):
     del etcd.members[3]
     etcd.down = {3}
     assert split_brain.compare(etcd.instance, PEERS) == ((), ())
+
+
+def test_a_silent_peer_is_named_although_it_was_last_seen_before_its_start(etcd):
+    url = "https://10.0.0.3:2380"
+    seen = Seen(wal.cluster_id(etcd.data), 3, "member-3", url, "")
+    markers.note_members_seen(etcd.paths, [seen])
+    etcd.down = {3}
+    assert split_brain.compare(etcd.instance).silent == ("etcd-3",)
 
 
 def test_the_status_of_a_node_names_silent_peers(joined, etcd, capsys):
