@@ -3,7 +3,7 @@
     python -m dev.checksums PATH|URL...
 
 The files are fetched and read by the code of `etcd-cluster checksums`.
-A newer release of the default line also becomes the default of `etcd_version` for new clusters.
+A newer release of the default minor version also becomes the default of `etcd_version`.
 """
 
 import json

@@ -122,11 +122,11 @@ build_lab() {
 	"$python" -m dev.demo.prepare build "stacks/Pulumi.$1.yaml"
 }
 
-# start_lab STACK [RELEASE] : has the nodes of a stack running, and Pulumi directed to them. After `make env`, and its Python.
+# start_lab STACK : has the nodes of a stack running, and Pulumi directed to them. After `make env`, and its Python.
 start_lab() {
 	_nodes=$(lab_nodes "$1")
 	python -m dev.demo.briefly nodes /dev/null \
-		python -m dev.lab --lab "$lab_name" up "${_nodes:-1}" --stack-file "stacks/Pulumi.$1.yaml" ${2:+--etcd "$2"} ${MONITOR:+--monitor} >&2
+		python -m dev.lab --lab "$lab_name" up "${_nodes:-1}" --stack-file "stacks/Pulumi.$1.yaml" ${MONITOR:+--monitor} >&2
 	[ -z "${PATRONI:-}" ] || servers declare "$1"
 	! names_servers "$1" || servers boot "$1"
 	unpack_client # a shell of a former lab still has it on its PATH

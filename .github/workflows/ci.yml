@@ -102,19 +102,16 @@ jobs:
           pulumi up --yes --skip-preview --expect-no-changes
       - run: make destroy
       # The lab's own archives are compiled. Its nodes cannot download, so the archive is uploaded.
-      - name: Create clusters from the official archives of the default release and of the one that init writes
+      - name: Create a cluster from the official archive of the default release
         run: |
           eval "$(make -s env STACK=one)"
-          python - >/tmp/versions <<'END'
+          python - <<'END'
           import os, pathlib, re, urllib.request
-          from etcd_component.etcd_api import minors
           from etcd_component.model import releases
 
-          for minor in (minors.DEFAULT, minors.RECOMMENDED):
-              version = releases.newest(minor.name)
-              url = releases.OFFICIAL_ARCHIVE.format(version=version, arch="amd64")
-              urllib.request.urlretrieve(url, f"/tmp/etcd-{version}-amd64.tar.gz")
-              print(version)
+          version = releases.default()
+          url = releases.OFFICIAL_ARCHIVE.format(version=version, arch="amd64")
+          urllib.request.urlretrieve(url, f"/tmp/etcd-{version}-amd64.tar.gz")
           site = pathlib.Path(os.environ["ETCD_SITE"]).read_text()
           pathlib.Path("/tmp/site.yaml").write_text(re.sub("(?m)^(archiveUrl|checksumsFile):.*", "", site))
           END
@@ -122,13 +119,9 @@ jobs:
           pulumi stack select --create one
           pulumi config set --path etcd:inventory.etcd.vars.etcd_install upload
           pulumi config set --path etcd:inventory.etcd.vars.etcd_archive_file '/tmp/etcd-{version}-{arch}.tar.gz'
-          mapfile -t versions </tmp/versions
-          for version in "${versions[@]}"; do
-            pulumi config set --path etcd:inventory.etcd.vars.etcd_version "$version"
-            pulumi up --yes --skip-preview
-            etcd-cluster status one
-            pulumi destroy --yes --skip-preview
-          done
+          pulumi up --yes --skip-preview
+          etcd-cluster status one
+          pulumi destroy --yes --skip-preview
           git checkout stacks
       - run: make lab-down
       - name: Follow the README

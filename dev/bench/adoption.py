@@ -4,7 +4,7 @@ from dev.bench.site import CHANGE, SIZE, Site
 from dev.bench.table import Figures, figures_table
 from dev.bench.turns import in_turns
 from dev.bench.writing import rows_of, under_writes
-from dev.lab.releases import RECOMMENDED
+from dev.lab.releases import DEFAULT
 from dev.nodes import foreign
 
 ROWS = (
@@ -17,7 +17,7 @@ def adopt(site: Site) -> Figures:
     """Measure both on new machines, with clients that have only the former credentials."""
     site.forget()
     site.fresh(SIZE)
-    former = foreign.pigsty(site.lab, SIZE, version=RECOMMENDED)
+    former = foreign.pigsty(site.lab, SIZE, version=DEFAULT)
     figures: dict[str, float] = {}
     with site.with_ca(former.ca_cert, former.ca_key):
         for name, settings in (("adopt", {}), ("restart", CHANGE)):

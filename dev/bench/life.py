@@ -11,10 +11,9 @@ from dev.bench.table import Columns, Figures, figures_table
 from dev.bench.turns import in_turns, noted
 from dev.bench.writing import rows_of, under_writes
 from dev.clients.gateway import Access
-from dev.lab.releases import ASCENDING, RECOMMENDED
+from dev.lab.releases import DEFAULT, PREVIOUS
 from etcd_component.etcd_api.versions import minor_of
 
-_OLDER = ASCENDING[ASCENDING.index(RECOMMENDED) - 1]
 _ROUND_TRIP_MS = 40
 _CONNECTED_SECONDS = 5
 """etcd only changes members that have been connected for so long."""
@@ -27,7 +26,7 @@ _ROWS = (
     (f"create, {_ROUND_TRIP_MS} ms away", "far create", "s"),
     ("  far / near", "far create / create", "x"),
     ("an update without a change", "no change", "s"),
-    *rows_of(f"minor upgrade, {minor_of(_OLDER)} to {minor_of(RECOMMENDED)}", "upgrade"),
+    *rows_of(f"minor upgrade, {minor_of(PREVIOUS)} to {minor_of(DEFAULT)}", "upgrade"),
     *rows_of("one setting changed", "change"),
     ("  writes acknowledged", "change writes", ""),
     ("  longest gap before it", "change idle gap", "ms"),
@@ -78,7 +77,7 @@ def _steps(site: Site, size: int, *, is_whole: bool) -> Iterator[Figures]:
     site.start_over(size)
     yield {"preview": site.pulumi("preview").seconds}
     # The upgrade comes first, so that all other steps have the recommended release.
-    site.configure(size, etcd_version=_OLDER)
+    site.configure(size, etcd_version=PREVIOUS)
     site.prepare()
     access = site.access()
     for name, settings in (("upgrade", {}), ("change", CHANGE)):

@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 from dev.lab import Lab
-from dev.lab.releases import RECOMMENDED
+from dev.lab.releases import DEFAULT
 
 # A node sees its own control group as the root. The second path is that of a hybrid hierarchy.
 _USAGE = "cd /sys/fs/cgroup; cat cpu.stat unified/cpu.stat | sed -n 's/^usage_usec //p'"
@@ -22,7 +22,7 @@ def facts() -> dict[str, str]:
         "load": f"{last_minute:.1f} (1 min), {last_5_minutes:.1f} (5 min) before",
         "pulumi": _first_line("pulumi", "version"),
         "python": platform.python_version(),
-        "etcd": RECOMMENDED,
+        "etcd": DEFAULT,
     }
 
 

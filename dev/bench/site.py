@@ -18,7 +18,7 @@ from dev.driver.release import with_release
 from dev.driver.run import Run
 from dev.driver.stack import Project, lab_stack_text
 from dev.lab import Lab, LabError, check, disk, postgres
-from dev.lab.releases import RECOMMENDED
+from dev.lab.releases import DEFAULT
 from dev.waiting import TimedOut, eventually
 from etcd_component.model.login import Transport
 
@@ -151,7 +151,7 @@ class Site:
                 },
                 "vars": {
                     "etcd_cluster": f"etcd{number}",
-                    "etcd_version": RECOMMENDED,
+                    "etcd_version": DEFAULT,
                     **(changed or {}).get(number, {}),
                 },
             }

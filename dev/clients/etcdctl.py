@@ -18,7 +18,7 @@ from cryptography import x509
 
 from dev.clients.gateway import Access, Dial
 from dev.lab import Lab
-from dev.lab.releases import VERSIONS
+from dev.lab.releases import PREVIOUS, VERSIONS
 from dev.waiting import TimedOut, eventually
 from etcd_component.etcd_api import connection
 
@@ -173,7 +173,9 @@ class EtcdctlClient:
         return context
 
 
-def unpack_etcdctl(lab: Lab, directory: Path, versions: Sequence[str] = VERSIONS) -> Path:
+def unpack_etcdctl(
+    lab: Lab, directory: Path, versions: Sequence[str] = (PREVIOUS, *VERSIONS)
+) -> Path:
     """Unpack the etcdctl of the first of these releases that the lab serves; return its path."""
     served = (lab.home / "archive" / f"v{version}" for version in versions)
     (archive,) = next(filter(Path.is_dir, served)).glob("*.tar.gz")

@@ -35,9 +35,8 @@ def _arguments() -> argparse.ArgumentParser:
     up.add_argument(
         "--etcd",
         action="append",
-        type=lambda text: releases.DEFAULT if text == "default" else text,
         choices=releases.ASCENDING,
-        help="build and serve this release, or `default`; may be repeated (default: all of them)",
+        help="build and serve this release; may be repeated (default: all of them)",
     )
     up.add_argument("--stack-file", type=Path, help="build the releases that this stack needs")
     actions.add_parser("down", help="remove the lab without a trace")

@@ -23,10 +23,10 @@ ASCENDING = tuple(minor.tested_release for minor in minors.SUPPORTED.values())
 """One release of each minor version, oldest first."""
 
 DEFAULT = minors.DEFAULT.tested_release
-"""The release of a cluster without `etcd_version`."""
+"""The release of a cluster without `etcd_version`, and the only one that `make up` builds."""
 
-RECOMMENDED = minors.RECOMMENDED.tested_release
-"""The release that the lab's stacks name, and so the only one that a first `make up` builds."""
+PREVIOUS = ASCENDING[ASCENDING.index(DEFAULT) - 1]
+"""The release from which tests upgrade to the default."""
 
 VERSIONS = (DEFAULT, *(version for version in ASCENDING if version != DEFAULT))
 """The releases that a stack on the lab can have, the default first."""
@@ -41,10 +41,7 @@ OLDEST = "3.6.0"
 """A release with each former behaviour in `etcd_api.versions`. Only slow tests build it."""
 
 PINNED = "3.6.18"
-"""A release that keeps users to their keys, and times out peer connections; for slow tests only.
-
-The site's checksums omit it, because it would become the default of every new cluster in the lab.
-"""
+"""A release that keeps users to their keys, and times out peer connections; for slow tests only."""
 
 ADOPTED = ("3.5.11", "3.5.16")
 """The oldest release that can be adopted, and that of Debian 13. Only slow tests build them."""
@@ -70,15 +67,6 @@ _PROGRAMS = {
 _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "ppc64le": "ppc64le", "s390x": "s390x"}
 
 
-def beside_default(step: int) -> str:
-    """The release of the minor version after (1) or before (-1) the default. Raises LabError."""
-    position = ASCENDING.index(DEFAULT) + step
-    if position not in range(len(ASCENDING)):
-        message = f"no supported minor version comes {'after' if step > 0 else 'before'} {DEFAULT}."
-        raise LabError(message)
-    return ASCENDING[position]
-
-
 def of_stack(text: str) -> tuple[str, ...]:
     """Return the releases that a stack file names, and the default if a cluster names none.
 
@@ -90,7 +78,7 @@ def of_stack(text: str) -> tuple[str, ...]:
     if text.count("etcd_version") < clusters:
         wanted.add(DEFAULT)
     # A stack that has its etcd from another source still gets the lab's etcdctl.
-    return tuple(each for each in VERSIONS if each in wanted) or (RECOMMENDED,)
+    return tuple(each for each in VERSIONS if each in wanted) or (DEFAULT,)
 
 
 def architecture() -> str:

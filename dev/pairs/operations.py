@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from dev.driver.run import Outcome
-from dev.lab.releases import DEFAULT, beside_default
+from dev.lab.releases import ASCENDING
 from dev.pairs import cert_logins, troubles
 from dev.pairs.machines import MOVED
 from dev.pairs.plugin import STOPPED
@@ -17,7 +17,8 @@ from dev.walk.incidents import space
 from dev.walk.model import Cluster, Host
 from etcd_component.shared.operations.operations import Operation
 
-OLDER, VERSION, NEWER = beside_default(-1), DEFAULT, beside_default(1)
+OLDER, VERSION, NEWER = ASCENDING[-3:]
+"""Clusters start with the middle one, so that they can be upgraded and downgraded."""
 SIZE = 3
 FIRST = Cluster(
     {seq: Host(seq - 1) for seq in range(1, SIZE + 1)},

@@ -10,7 +10,6 @@ from etcd_component.inventory.schema.declarations import Declaration, Level, Par
 from etcd_component.inventory.schema.parameter_table import GROUPS
 from etcd_component.inventory.schema.value_types import BOOLEAN
 from etcd_component.inventory.stack_config import NAMESPACE, SETTINGS
-from etcd_component.model import releases
 
 _WIDTH: Final = 130
 _COLUMN: Final = 43
@@ -63,8 +62,6 @@ def _parameter(parameter: Parameter, indent: int) -> str:
     mark = "" if applies else "# "
     value = parameter.default if applies else parameter.example
     scope = ["also for one host"] if parameter.level is Level.EITHER else []
-    if parameter.name == "etcd_version":
-        value, scope = releases.recommended(), [f"recommended; the default is {value}"]
     return _line(f"{' ' * indent}{mark}{parameter.name}: {flow(value)}", parameter, *scope)
 
 

@@ -225,14 +225,11 @@ SUPPORTED = index_by_name(
 
 OLDEST, *_, NEWEST = SUPPORTED.values()
 
-DEFAULT = SUPPORTED["3.6"]
-"""The minor version whose newest release with a checksum is the default of `etcd_version`."""
+DEFAULT = SUPPORTED["3.7"]
+"""The minor version of new clusters.
 
-RECOMMENDED = SUPPORTED["3.7"]
-"""The minor version for new projects.
-
-A new project names the newest release of it that has a checksum. That release must have no known
-vulnerability.
+Its newest release with a checksum is the default of `etcd_version`, and `init` writes it. That
+release must have no known vulnerability.
 """
 
 

@@ -122,12 +122,9 @@ def newest(minor: str, checksums: Checksums | None = None) -> str | None:
     )
 
 
-def recommended() -> str:
-    """Return the release that new projects set in `etcd_version`.
-
-    An inventory without `etcd_version` gets its release from `minors.DEFAULT` instead.
-    """
-    version = newest(minors.RECOMMENDED.name)
+def default() -> str:
+    """Return the release of a new cluster without `etcd_version`, which `init` also writes."""
+    version = newest(minors.DEFAULT.name)
     assert version is not None
     return version
 

@@ -190,7 +190,6 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(adopted_settings.warn_of_expiring_certificates),
         _each_cluster(cert_logins.warn_if_only_prepared),
         _each_cluster(etcd_bugs.warn_of_known_bugs),
-        etcd_bugs.warn_of_default_release,
         _each_cluster(generations.warn_if_lowered),
         _each_cluster(revocations.warn_of_unknown_generations),
         _each_cluster(unreachable.warn_of_skipped_members),

@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 import yaml
 
-from etcd_component.etcd_api import minors
 from etcd_component.inventory.building.monitor import FIELDS
 from etcd_component.inventory.schema.declarations import Level, Parameter
 from etcd_component.inventory.schema.parameters import PARAMETERS, read
@@ -79,8 +78,7 @@ def test_a_documented_default_is_that_of_the_model(name: str) -> None:
 
 
 def test_the_default_release_is_documented() -> None:
-    newest = releases.newest(minors.DEFAULT.name)
-    assert quoted(DOCUMENTED["etcd_version"][1]) == [newest]
+    assert quoted(DOCUMENTED["etcd_version"][1]) == [releases.default()]
     # The table has only some releases of each minor version.
     assert re.findall(r"3\.\d", DOCUMENTED["etcd_archive_sha256"][1]) == []
     assert quoted(DOCUMENTED["etcd_archive_sha256"][1]) == ["etcd-cluster help versions/checksums"]

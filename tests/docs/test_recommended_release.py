@@ -15,11 +15,11 @@ PROGRAMS = sorted({each.name for each in ROOT.glob("examples/*/")} - {"clients",
 
 
 def test_the_recommended_release_keeps_users_to_their_keys():
-    assert not versions.reads_beyond_permission(releases.recommended())
-    assert releases.vulnerability_warning(releases.recommended()) is None
+    assert not versions.reads_beyond_permission(releases.default())
+    assert releases.vulnerability_warning(releases.default()) is None
 
 
 @pytest.mark.parametrize("pattern", [*PAGES, *(f"examples/{name}/*" for name in PROGRAMS)])
 def test_an_example_names_it(pattern):
     text = "".join(file.read_text() for file in ROOT.glob(pattern) if file.is_file())
-    assert {*re.findall(r'version(?:: |=)"?(3\.\d\.\d+)', text)} == {releases.recommended()}
+    assert {*re.findall(r'version(?:: |=)"?(3\.\d\.\d+)', text)} == {releases.default()}

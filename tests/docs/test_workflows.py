@@ -6,7 +6,6 @@ from pathlib import Path
 
 import yaml
 
-from etcd_component.etcd_api import minors
 from etcd_component.model import releases
 
 ROOT = Path(__file__).parents[2]
@@ -22,7 +21,7 @@ def test_it_runs_each_of_the_documented_shards():
     ]
 
 
-def test_it_downloads_the_default_release_and_that_of_new_projects(monkeypatch, tmp_path, capsys):
+def test_it_downloads_the_default_release(monkeypatch, tmp_path):
     steps = yaml.safe_load(WORKFLOW.read_text())["jobs"]["official-pulumi"]["steps"]
     (script,) = (step["run"] for step in steps if "official archive" in step.get("name", ""))
     program = re.search(r"<<'END'\n(.*)\nEND", script, re.DOTALL)[1]
@@ -32,9 +31,7 @@ def test_it_downloads_the_default_release_and_that_of_new_projects(monkeypatch, 
 
     exec(program.replace('"/tmp/', f'"{tmp_path}/'), {})
 
-    wanted = [releases.newest(minor.name) for minor in (minors.DEFAULT, minors.RECOMMENDED)]
-    assert capsys.readouterr().out.split() == wanted
-    assert [url.split("/")[-2] for url in urls] == [f"v{version}" for version in wanted]
+    assert [url.split("/")[-2] for url in urls] == [f"v{releases.default()}"]
 
 
 def test_it_can_be_started_by_hand_as_the_steps_of_a_release_demand():

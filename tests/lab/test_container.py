@@ -67,7 +67,7 @@ def lend_builds(target):
     )
     for built in (
         Path(engine.strip().removeprefix("built ")).parent,
-        releases.ensure(releases.RECOMMENDED, print),
+        releases.ensure(releases.DEFAULT, print),
         base.ensure(print).parent,
     ):
         copy = target / built.relative_to(cache.cache_home())
@@ -98,7 +98,7 @@ def test_make_up_and_make_test_work_in_the_container_and_build_nothing_twice(hom
     assert "etcd-1, etcd-2 and etcd-3 formed a new cluster." in screen
     assert "etcdctl member list -w table" in screen
     assert "\netcd-1: preflight passed" not in screen
-    assert f'"version": "{releases.RECOMMENDED}"' in screen
+    assert f'"version": "{releases.DEFAULT}"' in screen
     assert not re.search(r"warning: (?!etcd-\d: )", screen), "only a busy node may warn"
     assert "lab demo: gone" in screen
 

@@ -19,7 +19,7 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.cache import locked
 from dev.lab.monitor import NUMBER as MONITOR
-from dev.lab.releases import RECOMMENDED
+from dev.lab.releases import DEFAULT
 from dev.nodes.cleaning import clean_nodes, remember_as_clean
 from dev.nodes.inspection import processes
 from dev.nodes.proxied import ProxiedLab, behind_proxies
@@ -85,7 +85,7 @@ def systems_for(files: Iterable[Path]) -> dict[str, object]:
     releases of Debian, and all of etcd.
     """
     if {file.name for file in files if file.parent == Path(__file__).parent} == {"test_story.py"}:
-        return {"versions": (RECOMMENDED,)}
+        return {"versions": (DEFAULT,)}
     return {"mixed": True}
 
 

@@ -33,9 +33,9 @@ def pair(nodes: Lab) -> Iterator[Pair]:
             nodes.remove(number)
 
 
-def start_cluster_and_pair(project, pair, directory, **config):
+def start_cluster_and_pair(project, pair, directory, variables=None, **config):
     """Start etcd, Patroni with this dynamic configuration, and vip-manager; return the stack."""
-    stack = project.running(inventory(pair.lab, 3, etcd_clients=CLIENTS))
+    stack = project.running(inventory(pair.lab, 3, etcd_clients=CLIENTS, **(variables or {})))
     install_client_files(stack, pair, "pg-main", directory)
     pair.start(**config)
     pair.wait_for_vip_on(pair.leader)

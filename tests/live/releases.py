@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from dev.lab import Lab
-from dev.lab.releases import PINNED, VERSIONS
+from dev.lab.releases import PINNED, PREVIOUS
 
-with_and_without_peer_timeouts = pytest.mark.parametrize("version", [VERSIONS[0], PINNED])
+with_and_without_peer_timeouts = pytest.mark.parametrize("version", [PREVIOUS, PINNED])
 
 
 def pinned(lab: Lab, version: str) -> dict[str, str]:

@@ -6,7 +6,7 @@ import pytest
 
 from dev.driver.stack import Stack
 from dev.lab import Lab
-from dev.lab.releases import PINNED, VERSIONS
+from dev.lab.releases import PINNED, PREVIOUS
 from dev.lab.shell import run
 from dev.nodes.inspection import process, readdress, shell
 from tests.live.addresses import NAT, address, identity, network, write
@@ -22,7 +22,7 @@ def iptables(lab: Lab, node: int, *rule: str) -> None:
     run(["ip", "netns", "exec", lab.naming.namespace(node), "iptables", "-w", "-t", "nat", *rule])
 
 
-@pytest.mark.parametrize("version", [VERSIONS[0], PINNED])
+@pytest.mark.parametrize("version", [PREVIOUS, PINNED])
 def test_members_follow_their_machines_to_new_addresses(network, project, connect, version):
     stack = project.stack(inventory(network, 3, etcd_backup=True, **pinned(network, version)))
     stack.up()

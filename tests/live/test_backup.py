@@ -14,6 +14,7 @@ from dev.authority import Authority
 from dev.driver.release import with_release
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.lab.releases import DEFAULT, PREVIOUS
 from dev.nodes.inspection import FIRST, shell
 from dev.s3_server import S3Server, versitygw_program
 from tests.live import checks
@@ -132,11 +133,11 @@ def test_the_etcd_that_verifies_a_backup_is_not_taken_for_another_cluster(nodes,
 
 
 @pytest.mark.slow
-def test_backup_before_an_upgrade_outlasts_the_first_two_voters(nodes, backed_up, connect):
-    stack = backed_up
+def test_backup_before_an_upgrade_outlasts_the_first_two_voters(nodes, project, connect):
+    stack = project.running(inventory(nodes, 3, etcd_backup=True, etcd_version=PREVIOUS))
     connect(stack)("put", "/before", "1")
     shell(nodes, FIRST + 1, BREAK_DIRECTORY)
-    stack.edit(etcd_version="3.7.3")
+    stack.edit(etcd_version=DEFAULT)
     text = stack.up().text
     assert "etcd-2: the update goes on without a backup on this machine" in text
     name = re.search(r"etcd-3: (\S+) is stored", text)[1]
@@ -153,7 +154,7 @@ def test_backup_before_an_upgrade_outlasts_the_first_two_voters(nodes, backed_up
 
     hosts = {1: {"etcd_lost": True}, 2: {"etcd_lost": True}, 3: {}}
     restore = {"from": name, "number": 1}
-    write_hosts(stack, nodes, hosts, etcd_backup=True, etcd_version="3.7.3", etcd_restore=restore)
+    write_hosts(stack, nodes, hosts, etcd_backup=True, etcd_version=DEFAULT, etcd_restore=restore)
     assert "disks of etcd-1 and etcd-2 are no longer" in " ".join(stack.preview().text.split())
     stack.up()
     assert keys(connect(stack)) == ["/before"]
@@ -161,11 +162,11 @@ def test_backup_before_an_upgrade_outlasts_the_first_two_voters(nodes, backed_up
 
 @pytest.mark.slow
 def test_backup_before_an_edit_is_first_taken_for_the_first_edit(nodes, project):
-    stack = project.stack(inventory(nodes, 1, etcd_backup=True))
+    stack = project.stack(inventory(nodes, 1, etcd_backup=True, etcd_version=PREVIOUS))
     assert "backup-first done" not in stack.up().text
     assert stack.up().changed == {}
 
-    stack.edit(etcd_version="3.7.3")
+    stack.edit(etcd_version=DEFAULT)
     # An update that leaves the step out neither fails nor uses up the backup.
     stack.pulumi("up", "--yes", "--skip-preview", "--target", "**::etcd-1-guard")
     assert "a backup is taken first" in stack.save_plan().text

@@ -6,6 +6,7 @@ import sys
 import pytest
 
 from dev.driver.release import with_release
+from dev.lab.releases import DEFAULT, PREVIOUS
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import inventory
 from tests.live.examples import ExampleStack, example
@@ -84,7 +85,7 @@ def test_the_status_advises_the_correction_of_a_refused_edit(nodes, project, con
 
     assert stack.up(check=False).status
     assert "set etcd_archive_url to a mirror" in closing_fix(stack)
-    stack.write(inventory(nodes, 1))
+    stack.write(inventory(nodes, 1, etcd_version=PREVIOUS))
     assert_finished(stack)
 
     client, before = connect(stack), processes(nodes, 1)
@@ -97,10 +98,10 @@ def test_the_status_advises_the_correction_of_a_refused_edit(nodes, project, con
     stack.edit(etcd_quota=enough)
     assert_finished(stack)
 
-    stack.edit(etcd_version="3.7.3", etcd_archive_url="http://127.0.0.1:1/{version}/{arch}")
+    stack.edit(etcd_version=DEFAULT, etcd_archive_url="http://127.0.0.1:1/{version}/{arch}")
     assert stack.up(check=False).status
     assert "could not fetch" in closing_fix(stack)
-    stack.write(inventory(nodes, 1, etcd_version="3.7.3"))
+    stack.write(inventory(nodes, 1, etcd_version=DEFAULT))
     assert_finished(stack)
     client("put", "/after", "the corrections")
 

@@ -9,7 +9,7 @@ from dev.clients.etcdctl import unpack_etcdctl
 from dev.clients.patroni import NUMBERS, SHORT_TIMES
 from dev.clients.patroni_layouts import DIRECTORY
 from dev.driver.release import with_release
-from dev.lab.releases import ASCENDING, LEARNER_PREFIXES, RECOMMENDED, VERSIONS
+from dev.lab.releases import ASCENDING, DEFAULT, LEARNER_PREFIXES, VERSIONS
 from dev.nodes import foreign
 from dev.nodes.inspection import FIRST, journal, process, processes, shell
 from dev.waiting import eventually
@@ -58,7 +58,7 @@ def restart_order(nodes, count):
 
 
 def ask_the_learner_as_documented(stack, nodes, directory):
-    etcdctl = unpack_etcdctl(nodes, directory, [RECOMMENDED])
+    etcdctl = unpack_etcdctl(nodes, directory, [DEFAULT])
     script = documented.status_of_a_learner(nodes.naming.subnet)
     login, _, commands = script.partition("\n")
     assert login == 'eval "$(etcd-cluster etcdctl)"'
@@ -146,7 +146,7 @@ def test_a_declared_learner_is_upgraded_and_downgraded(project, pair, connect, o
 
 def test_patroni_with_an_old_urllib3_tries_the_url_of_3_7_and_goes_on(project, pair):
     pair.install_older_urllib3()
-    stack = start_beside_a_learner(project, pair, RECOMMENDED)
+    stack = start_beside_a_learner(project, pair, DEFAULT)
     leader, _ = leader_and_replica(pair)
 
     def picks_the_learner():
@@ -210,7 +210,7 @@ def test_a_restore_and_a_lost_state_keep_only_the_learner_hidden(
     assert joined_as in journal(nodes, FIRST + 1)
     assert stack.preview().changed == {}
 
-    if version == RECOMMENDED:
+    if version == DEFAULT:
         config, printed = inspected(project, 3)
         assert "unixs" not in printed
         assert config["inventory"]["etcd"]["hosts"][nodes.address(2)]["etcd_learner"]

@@ -6,6 +6,7 @@ import pytest
 import yaml
 
 from dev.clients.gateway import Member, encoded
+from dev.lab.releases import DEFAULT, PREVIOUS
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 from tests.live.data import back_up
@@ -49,9 +50,9 @@ def assert_kubeadm_passes_the_same_arguments(nodes, server):
 
 
 @pytest.fixture
-def stack(nodes, project, server):
-    """A cluster that the API server uses."""
-    stack = project.stack(inventory(nodes, 3, **VARIABLES))
+def stack(nodes, project, server, request):
+    """A cluster that the API server uses. A test's parameter has further variables."""
+    stack = project.stack(inventory(nodes, 3, **VARIABLES, **getattr(request, "param", {})))
     assert "hold the Secrets of Kubernetes" in words(stack.up())
     stack.client("k8s", server.files)
     server.restart()
@@ -66,6 +67,7 @@ def test_api_server_loses_no_object_in_a_rolling_restart(stack, server):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("stack", [{"etcd_version": PREVIOUS}], indirect=True, ids=[PREVIOUS])
 def test_api_server_loses_no_object_in_other_operations(nodes, stack, connect, server):
     assert_kubeadm_passes_the_same_arguments(nodes, server)
     with server.in_use("replacement"):
@@ -87,10 +89,10 @@ def test_api_server_loses_no_object_in_other_operations(nodes, stack, connect, s
 
     # The API server has not restarted, and now has to connect again with its new certificate.
     with server.in_use("upgrade"):
-        stack.edit(etcd_version="3.7.3", etcd_clients={"k8s": renewed | {"revoked": [1]}})
+        stack.edit(etcd_version=DEFAULT, etcd_clients={"k8s": renewed | {"revoked": [1]}})
         stack.up()
     root = connect(stack)
-    assert {status["version"] for status in root.statuses()} == {"3.7.3"}
+    assert {status["version"] for status in root.statuses()} == {DEFAULT}
     server.eventually(
         "compaction",
         lambda: "has been compacted" in root.run("get", "compact_rev_key", "--rev=2").stderr,

@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from dev.lab.releases import RECOMMENDED
+from dev.lab.releases import DEFAULT, PREVIOUS
 from dev.nodes.inspection import FIRST, shell
 from etcd_component.state import last_update
 from tests.live.conftest import inventory
@@ -103,9 +103,9 @@ def test_a_half_done_join_is_told_from_a_half_done_removal(nodes, project, conne
 @pytest.mark.slow
 @pytest.mark.feature("lost-members", "versions", "half-done")
 def test_a_dead_machine_is_replaced_in_half_an_upgrade_as_advised(nodes, project, connect):
-    stack = project.running(inventory(nodes, 3))
+    stack = project.running(inventory(nodes, 3, etcd_version=PREVIOUS))
     connect(stack)("put", "kept", "yes")
-    stack.edit(etcd_version=RECOMMENDED)
+    stack.edit(etcd_version=DEFAULT)
     fail_at(nodes, 2, "rollout")
     assert_up_fails(stack, "no rollout now")
     assert under_way(stack) == {"upgrade"}
@@ -113,36 +113,36 @@ def test_a_dead_machine_is_replaced_in_half_an_upgrade_as_advised(nodes, project
     nodes.kill(FIRST + 2)
 
     hosts = {1: {}, 2: {}, 3: {"etcd_lost": True}}
-    write_hosts(stack, nodes, {**hosts, 4: {}}, etcd_version=RECOMMENDED)
+    write_hosts(stack, nodes, {**hosts, 4: {}}, etcd_version=DEFAULT)
     assert_up_fails(stack, "adds etcd-4 (delete its line; keep etcd_lost: true on etcd-3), run")
-    write_hosts(stack, nodes, hosts, etcd_version=RECOMMENDED)
-    assert f"all members run etcd {RECOMMENDED}" in stack.up().text
-    write_hosts(stack, nodes, {**hosts, 4: {}}, etcd_version=RECOMMENDED)
+    write_hosts(stack, nodes, hosts, etcd_version=DEFAULT)
+    assert f"all members run etcd {DEFAULT}" in stack.up().text
+    write_hosts(stack, nodes, {**hosts, 4: {}}, etcd_version=DEFAULT)
     stack.up()
 
     client = connect(stack)
     client.assert_one_healthy_cluster(*names(1, 2, 4))
-    assert {status["version"] for status in client.statuses()} == {RECOMMENDED}
+    assert {status["version"] for status in client.statuses()} == {DEFAULT}
     assert client("get", "kept", "--print-value-only").strip() == "yes"
 
 
 @pytest.mark.slow
 @pytest.mark.feature("defrag", "half-done")
 def test_a_higher_quota_stays_while_another_edit_waits_as_advised(nodes, project, connect):
-    stack = project.stack(inventory(nodes, 3, etcd_quota="16MiB"))
+    stack = project.stack(inventory(nodes, 3, etcd_quota="16MiB", etcd_version=PREVIOUS))
     stack.up()
     client = connect(stack)
-    stack.edit(etcd_version=RECOMMENDED)
+    stack.edit(etcd_version=DEFAULT)
     fail_at(nodes, 2, "rollout")
     assert_up_fails(stack, "no rollout now")
     stop_failing(nodes, 2)
     fill(client)
 
-    edits = {"etcd_version": RECOMMENDED, "etcd_quota": "64MiB"}
+    edits = {"etcd_version": DEFAULT, "etcd_quota": "64MiB"}
     stack.write(inventory(nodes, 4, **edits))
     assert_up_fails(stack, "adds etcd-4 (delete its line; keep the higher etcd_quota), run")
     stack.write(inventory(nodes, 3, **edits))
-    assert f"run etcd {RECOMMENDED}; the alarm NOSPACE has ended" in stack.up().text
+    assert f"run etcd {DEFAULT}; the alarm NOSPACE has ended" in stack.up().text
     client("put", "again", "yes")
     stack.write(inventory(nodes, 4, **edits))
     assert "NOSPACE" not in stack.up().text

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from dev.lab.releases import RECOMMENDED
+from dev.lab.releases import DEFAULT, PREVIOUS
 from dev.nodes.inspection import FIRST, processes, readdress, shell
 from dev.waiting import eventually
 from tests.live import checks
@@ -28,7 +28,7 @@ def on_first_node(lab):
 
 @pytest.mark.feature("defrag", "versions", "members", "addresses")
 def test_the_checks_of_space_versions_and_members(nodes, project, connect, etcdctl):
-    stack = project.stack(inventory(nodes, 3, etcd_quota="16MiB"))
+    stack = project.stack(inventory(nodes, 3, etcd_quota="16MiB", etcd_version=PREVIOUS))
     stack.up()
     client, run = connect(stack), checks.in_project(stack, etcdctl)
 
@@ -37,8 +37,8 @@ def test_the_checks_of_space_versions_and_members(nodes, project, connect, etcdc
         compare_hashes(nodes, client, run)
         stack.action("defrag")
 
-    with checks.proves("new-version", run, {"3.7.5": RECOMMENDED}):
-        stack.edit(etcd_version=RECOMMENDED)
+    with checks.proves("new-version", run, {"3.7.5": DEFAULT}):
+        stack.edit(etcd_version=DEFAULT)
         stack.up()
 
     with checks.proves("new-address", run, {"10.20.0.10": "10.10.10.110"}):

@@ -13,7 +13,7 @@ from tests.live.repositories import Debian, Pigsty, Rpm
 
 pytestmark = [pytest.mark.feature("install"), pytest.mark.slow]
 
-OLD, NEW = releases.DEFAULT, releases.beside_default(1)
+OLD, NEW = releases.PREVIOUS, releases.DEFAULT
 RUNNING = "/proc/$(systemctl show --value -p MainPID etcd)/exe --version | awk 'NR == 1 {print $3}'"
 STARTS = "journalctl -q -o cat -u etcd | grep -c ^Starting"
 

@@ -11,7 +11,7 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.clients.patroni import SHORT_TIMES, Pair
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from dev.lab.releases import OLDEST, VERSIONS
+from dev.lab.releases import DEFAULT, OLDEST, PREVIOUS
 from dev.nodes.inspection import processes
 from tests.live.conftest import Connect, inventory
 from tests.live.patroni_operator import UNTOUCHED, Operator, advice_in
@@ -65,7 +65,7 @@ def test_the_primary_outlasts_new_logins_and_a_rolling_restart(
 def test_patroni_keeps_its_leader_during_all_changes_of_etcd(
     pair: Pair, nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
-    stack = start_cluster_and_pair(project, pair, tmp_path)
+    stack = start_cluster_and_pair(project, pair, tmp_path, {"etcd_version": PREVIOUS})
     first, second = leader_and_replica(pair)
     stack.write(stack.config | {"sshTransport": "openssh"})
     stack.action("switch-transport")
@@ -76,7 +76,7 @@ def test_patroni_keeps_its_leader_during_all_changes_of_etcd(
     lease = leader_key_revision(connect(stack))
 
     with pair.without_failover("an upgrade of etcd"):
-        stack.edit(etcd_version="3.7.3", etcd_snapshot_count=20000)
+        stack.edit(etcd_version=DEFAULT, etcd_snapshot_count=20000)
         stack.up()
 
     login = connect_as(stack, "pg-main", tmp_path / "here", connect(stack))
@@ -122,7 +122,7 @@ def test_an_older_patroni_keeps_its_primary_if_the_advice_is_followed(
     assert "4.1.0" in pair.patronictl("version")
 
     with same_primary(pair):
-        update, _ = operator.refused("Patroni 4.1.0 is too old", etcd_version=VERSIONS[0])
+        update, _ = operator.refused("Patroni 4.1.0 is too old", etcd_version=PREVIOUS)
         assert "update Patroni to 4.1.3 or newer" in update
         operator.follow(update)
         with pair.without_failover("an upgrade to an etcd with stricter logins"):

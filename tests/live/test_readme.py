@@ -7,7 +7,6 @@ import re
 import pytest
 
 from dev.driver.stack import CHECKOUT
-from dev.lab.releases import DEFAULT
 from tests.live.newcomer import NEW, PASSPHRASE, STATE, TRUST, UNLOCK, user
 from tests.live.readme import Step, clone_with_lab, copy_checkout, follow
 from tests.support.instructions import documented
@@ -23,9 +22,7 @@ UP = [("Enter your passphrase", PASSPHRASE), ("perform this update?", "yes")]
 @pytest.mark.core
 def test_the_first_screen_and_the_preview_print_the_documented_output(lab, tmp_path):
     name, subnet = f"{lab.naming.name[:7]}t", lab.naming.subnet.replace("10.10.", "10.13.")
-    # A program without a version can use these nodes too.
-    serves_default = Step(f'ls "$PULUMI_ETCD_LAB"/archive/v{DEFAULT}/*.tar.gz')
-    enter = [Step("make lab-up"), serves_default, Step('eval "$(make -s env)"')]
+    enter = [Step("make lab-up"), Step('eval "$(make -s env)"')]
     with clone_with_lab(tmp_path / "checkout", name, subnet) as environment:
         unasked = environment | {"PULUMI_SKIP_CONFIRMATIONS": "true"}
         follow([*enter, *documented.tour_of_the_lab(subnet)], tmp_path / "checkout", unasked)

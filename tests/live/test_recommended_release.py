@@ -18,7 +18,7 @@ CLIENTS = {
 def test_the_primary_outlasts_a_rolling_restart_and_the_replica_takes_over_when_it_dies(
     nodes, project, connect, tmp_path, request
 ):
-    version = releases.recommended()
+    version = releases.default()
     stack = project.stack(inventory(nodes, 3, etcd_version=version, etcd_clients=CLIENTS))
     assert "To upgrade" not in stack.up().text
     assert {status["version"] for status in connect(stack).statuses()} == {version}

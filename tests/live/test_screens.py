@@ -3,7 +3,7 @@
 import pytest
 
 from dev.clients.patroni_layouts import DIRECTORY
-from dev.lab.releases import RECOMMENDED
+from dev.lab.releases import DEFAULT
 from dev.nodes.inspection import FIRST, shell
 from dev.nodes.login_faults import new_host_keys
 from etcd_component.shared.backups.backup_names import NAME
@@ -16,7 +16,7 @@ __all__ = ["pair"]
 
 pytestmark = [pytest.mark.feature("previews"), pytest.mark.timeout(1800)]
 
-AS_INIT_WRITES = {"etcd_version": RECOMMENDED} | dict.fromkeys(
+AS_INIT_WRITES = {"etcd_version": DEFAULT} | dict.fromkeys(
     ("etcd_safeguard", "etcd_defrag", "etcd_backup"), True
 )
 # Other tests save time with a lower cost, of which each preview warns.

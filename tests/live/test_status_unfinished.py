@@ -6,6 +6,7 @@ import pytest
 
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.lab.releases import DEFAULT, PREVIOUS
 from dev.nodes.inspection import FIRST, shell
 from dev.waiting import eventually
 from tests.live.conftest import inventory
@@ -29,7 +30,7 @@ def assert_healthy(stack: Stack) -> None:
 
 
 def test_status_names_the_way_out(nodes: Lab, project: Project) -> None:
-    stack = project.running(inventory(nodes, 3))
+    stack = project.running(inventory(nodes, 3, etcd_version=PREVIOUS))
 
     for node in range(FIRST, FIRST + 3):
         nodes.kill(node)
@@ -54,7 +55,7 @@ def test_status_names_the_way_out(nodes: Lab, project: Project) -> None:
     stack.up()
     assert_healthy(stack)
 
-    stack.edit(etcd_version="3.7.3")
+    stack.edit(etcd_version=DEFAULT)
     stack.kill_up_when(" etcd-1-rollout updated ")
     assert half_done(stack, "upgrade").cluster["edits"] == []
     stack.up()

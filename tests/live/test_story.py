@@ -5,7 +5,6 @@ import re
 import pytest
 
 from dev.clients.etcdctl import EtcdctlClient
-from dev.lab.releases import RECOMMENDED
 from dev.nodes.inspection import FIRST, processes, traces
 from tests.live.conftest import inventory
 from tests.live.hosts import names
@@ -28,7 +27,6 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     nodes, project, connect, etcdctl, tmp_path
 ):
     variables = {"etcd_clients": CLIENTS, "etcd_backup": True, "etcd_rm_pkg": True}
-    variables["etcd_version"] = RECOMMENDED
     stack = project.stack(inventory(nodes, 3, **variables))
     log = project.new_file("log")  # The closing search for secrets covers this file.
     stack.environment["ETCD_CLUSTER_LOG"] = str(log)

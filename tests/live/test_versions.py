@@ -14,7 +14,7 @@ from dev.clients.writer import LIGHT, Writer
 from dev.driver.run import Outcome
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from dev.lab.releases import ASCENDING, architecture, archive_name
+from dev.lab.releases import ASCENDING, DEFAULT, architecture, archive_name
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
 
@@ -127,12 +127,12 @@ def test_failed_upgrade_is_rolled_back_and_spares_the_other_members(
     failed = three.up(check=False)
     assert failed.status != 0
     assert "this release is broken" in failed.text
-    assert "etcd 3.6.16 was restored and runs again" in failed.text
+    assert f"etcd {DEFAULT} was restored and runs again" in failed.text
     assert processes(lab, 3)[1:] == before[1:]
     connect(three).assert_one_healthy_cluster(*NAMES)
 
     three.write(config)
     restored = three.up()
     assert not re.search(r"etcd-[23]: restarted", restored.text)
-    assert_runs(three, lab, connect(three), "3.6.16")
+    assert_runs(three, lab, connect(three), DEFAULT)
     assert processes(lab, 3)[1:] == before[1:]

@@ -25,7 +25,7 @@ from tests.node.defragmentation import (
     on_request,
     spans_in,
 )
-from tests.node.members import Members, credentials, in_parallel
+from tests.node.members import VERSION, Members, credentials, in_parallel
 
 pytestmark = pytest.mark.feature("defrag")
 
@@ -123,7 +123,7 @@ def finish_in_the_sandbox(members: Members) -> None:
     assert all(first[1] < second[0] for first, second in itertools.pairwise(spans)), spans
 
 
-@pytest.mark.parametrize("version", VERSIONS[1:])
+@pytest.mark.parametrize("version", [each for each in VERSIONS if each != VERSION])
 @pytest.mark.core
 def test_a_single_member_names_what_fills_it_and_compacts_if_asked(
     cluster: Cluster, version: str

@@ -16,7 +16,7 @@ from dev.authority import token_keys
 from dev.lab.releases import VERSIONS
 from dev.waiting import eventually
 from tests.node.conftest import Cluster
-from tests.node.members import Done, Members, credentials
+from tests.node.members import VERSION, Done, Members, credentials
 
 pytestmark = pytest.mark.feature("users")
 
@@ -399,7 +399,7 @@ def test_declare_succeeds_while_the_local_etcd_restarts(members: Members) -> Non
     eventually("the user can log in", lambda: log_in(members, "app"))
 
 
-@pytest.mark.parametrize("version", VERSIONS[1:])
+@pytest.mark.parametrize("version", [each for each in VERSIONS if each != VERSION])
 @pytest.mark.slow
 def test_declare_works_with_other_releases_and_signed_tokens(
     cluster: Cluster, version: str

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from dev.lab.releases import RECOMMENDED
+from dev.lab.releases import DEFAULT
 from tests.scripts.conftest import ROOT
 
 RUNS = 4
@@ -20,7 +20,7 @@ RUNS = 4
 def lab(tmp_path: Path) -> Path:
     """The files of a new lab that the scripts read: a site file and an archive of etcd."""
     lab = tmp_path / "lab"
-    releases = lab / "archive" / f"v{RECOMMENDED}"
+    releases = lab / "archive" / f"v{DEFAULT}"
     releases.mkdir(parents=True)
     (lab / "site.yaml").touch()
     with tarfile.open(releases / "etcd.tar.gz", "w:gz") as packed:

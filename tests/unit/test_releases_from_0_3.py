@@ -1,6 +1,7 @@
 """The state and the node files of each release from 0.3 on, as tests/live/release.py recorded."""
 
 import json
+from dataclasses import replace
 from datetime import datetime, timedelta
 from pathlib import Path
 
@@ -13,7 +14,7 @@ from etcd_component.agent.defrag.record import DefragRecord
 from etcd_component.agent.runtime import claim_file, formats, frame, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import DataOptions
-from etcd_component.model import resource_types
+from etcd_component.model import releases, resource_types
 from etcd_component.model.login import Transport
 from etcd_component.plan.types import names_of
 from etcd_component.preview.changes.clients import notices
@@ -23,6 +24,7 @@ from etcd_component.shared.operations.verdict import Proceed, RefuseVerdict
 from etcd_component.shared.protocol.defrag_settings import DefragSettings
 from etcd_component.state import formats as state_formats
 from etcd_component.state import last_update, results
+from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.records.pki import CertificateRecord
 from tests.unit.agent.fake_machine import machine
 from tests.unit.helpers.plan.plans import plan_of
@@ -44,8 +46,9 @@ def previous(stored):
 
 
 @pytest.fixture
-def model(read, stored, previous):
-    (cluster,), _ = read(stored["inventory"])
+def model(read, context, stored, previous):
+    context = replace(context, previous=stack_record(previous))
+    (cluster,), _ = read(stored["inventory"], context=context)
     uses_openssh = Transport.OPENSSH in previous.transports[cluster.name]
     return with_openssh(cluster) if uses_openssh else cluster
 
@@ -70,6 +73,12 @@ def test_every_resource_is_continued(model, previous, stored):
         (each.kind, each.name) for each in previous.resources if not each.kind.startswith(engine)
     }
     assert own - registered.keys() == set()
+
+
+def test_a_cluster_without_a_version_keeps_its_release(model, previous, stored):
+    assert "etcd_version" not in json.dumps(stored["inventory"])
+    installed = previous.result("etcd-1", "binary").version
+    assert model.settings.version == installed != releases.default()
 
 
 def reconfigured_members(model, previous):

@@ -97,12 +97,9 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
     name = values.pop("cluster", PARAMETERS["etcd_cluster"].default)
     context = default_version.with_recorded_checksums(name, context)
     previous = context.previous.cluster(name)
-    if "version" not in values and "adopt" in values and not previous.release:
-        # The stack is about to take over a running cluster. When the members are inspected, the
-        # version that they run replaces this default.
-        values |= {"version": PARAMETERS["etcd_version"].default, "version_is_default": True}
     if "version" not in values:
         values["version"] = default_version.choose(name, group.location, context, diagnostics)
+        # In an adoption, the version that the members run replaces the default later.
         values["version_is_default"] = not previous.release
     settings = _build_settings(name, replace(group, vars=vars_), values, context, diagnostics)
     was_adopted = previous.adoption.found is not None

@@ -5,8 +5,6 @@ An existing cluster keeps the release that it runs, and a new cluster gets the d
 
 from dataclasses import replace
 
-from etcd_component.advice.text import Text
-from etcd_component.etcd_api import minors
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.model import Settings, releases
 from etcd_component.model.errors import Diagnostics
@@ -14,23 +12,10 @@ from etcd_component.model.errors import Diagnostics
 
 def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diagnostics) -> str:
     """Return the version for a cluster whose inventory sets none."""
-    if kept := context.previous.cluster(cluster).release:
+    if kept := context.previous.cluster(cluster).kept_release:
         with diagnostics.at(f"{location}.vars.etcd_version"):
             return releases.require_supported(kept.version)
-    default = releases.newest(minors.DEFAULT.name)
-    version = releases.newest(minors.DEFAULT.name, context.checksums) or default
-    assert version is not None
-    if version != default:
-        diagnostics.warn(
-            Text(
-                "cluster {cluster}: starts with etcd {version}, the newest {minor} in"
-                " {checksumsFile}, and keeps it until {etcd_version} names another",
-                cluster=cluster,
-                version=version,
-                minor=minors.DEFAULT.name,
-            )
-        )
-    return version
+    return releases.default()
 
 
 def is_adopted(cluster: str, settings: Settings, context: BuildContext) -> bool:
@@ -50,7 +35,7 @@ def with_recorded_checksums(cluster: str, context: BuildContext) -> BuildContext
 
     The cluster can then keep that release, even if `checksumsFile` has stopped listing it.
     """
-    kept = context.previous.cluster(cluster).release
+    kept = context.previous.cluster(cluster).kept_release
     if kept is None or not kept.checksums:
         return context
     known = context.checksums.get(kept.version)

@@ -181,8 +181,8 @@ _RELEASE: Final = (
         "Release of etcd. Without it, an existing cluster keeps the release that it runs. Before"
         " 3.5.26, removed members can come back in an upgrade."
         " [Versions](../operations/versions.md).",
-        default=releases.newest(minors.DEFAULT.name),
-        example="3.5.33",
+        default=releases.default(),
+        example=releases.default(),
         effect=_RESTART,
     ),
     Parameter(

@@ -115,7 +115,7 @@ def with_version(cluster: Cluster, running: str, checksums: releases.Checksums) 
     settings = cluster.settings
     if not settings.version_is_default or running == settings.version:
         return cluster
-    if settings.install == "upload" or not _keeps_options(settings, minor_of(running)):
+    if settings.install == "upload" or not keeps_options(settings, minor_of(running)):
         raise InvalidValue(
             f"it runs etcd {running}, but its options and archive were checked for the default,"
             f" {settings.version}",
@@ -161,7 +161,7 @@ def with_version_change_finished(cluster: Cluster, members: Collection[Found]) -
     return replace(cluster, settings=replace(settings, adoption=adoption))
 
 
-def _keeps_options(settings: Settings, minor: str) -> bool:
+def keeps_options(settings: Settings, minor: str) -> bool:
     """Return whether `etcd_options` means the same in another minor version."""
     if minor == settings.minor:
         return True

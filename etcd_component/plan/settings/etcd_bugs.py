@@ -12,7 +12,7 @@ from etcd_component.etcd_api.auth import NO_END, declared_name
 from etcd_component.model import ROOT, Cluster, Settings, User, releases
 from etcd_component.model.errors import InvalidValue
 from etcd_component.plan.problem import PlanProblem
-from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.text.words import join_words
 
@@ -108,34 +108,6 @@ def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[PlanProblem]:
     )
 
 
-def warn_of_default_release(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Recommend a release in the preview of new clusters that have no `etcd_version`.
-
-    Skip a cluster for which `warn_of_known_bugs` already advises an upgrade.
-    """
-    clusters = [
-        plan.cluster
-        for plan in stack.clusters
-        if plan.previous.available and not (plan.previous.instances or plan.adopting)
-        if plan.cluster.settings.version_is_default and not any(warn_of_known_bugs(plan))
-        if versions.reads_beyond_permission(plan.cluster.settings.version)
-    ]
-    if not (stack.run.is_preview and clusters):
-        return
-    text = Coded(
-        "default-release-has-bug",
-        "the default release, etcd {version}, lets a user read all keys that sort after its own"
-        " prefix",
-        version=clusters[0].settings.version,
-    )
-    advice = Text(
-        'For a new cluster, set {etcd_version:"{version}"}', version=releases.recommended()
-    )
-    place = join_words(f"cluster {each.name}" for each in clusters)
-    remedy = by_hand(Action.OTHER, advice)
-    yield PlanProblem(place, text, remedy, is_warning=True, rank=Rank.MINOR, separator=". ")
-
-
 def _describe_read_bug(cluster: Cluster) -> Iterator[str]:
     names = [user.name for user in cluster.all_users if _reads_up_to_a_limit(cluster, user)]
     if _may_have_undeclared_users(cluster.settings):
@@ -199,12 +171,12 @@ def _how_to_install(settings: Settings, version: str) -> str:
 
 def _offer_recommended_release(settings: Settings) -> str:
     """Offer the recommended release as an alternative, if one update can reach it."""
-    if versions.is_older(settings.version, minors.RECOMMENDED.upgrade_floor or ""):
+    if versions.is_older(settings.version, minors.DEFAULT.upgrade_floor or ""):
         return ""
     return Coded(
         "upgrade-to-recommended-release",
         ', or else {etcd_version:"{version}"} without {etcd_archive_sha256}',
-        version=releases.recommended(),
+        version=releases.default(),
     )
 
 

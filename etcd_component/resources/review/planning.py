@@ -84,14 +84,14 @@ def _with_running_version(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     """Replace a cluster's default version with the version that the state records.
 
     A cluster has the default if it was loaded outside the program and sets no version. Raises
-    RunError if the recorded minor version differs, because the cluster's options were validated
-    only against the default version.
+    RunError if its archive or its options, which were validated for the default, may not suit the
+    recorded version.
     """
     settings = cluster.settings
-    kept = previous.release
+    kept = previous.kept_release
     if not settings.version_is_default or kept is None or kept.version == settings.version:
         return cluster
-    if minor_of(kept.version) != settings.minor or not kept.checksums:
+    if not (kept.checksums and adopted_cluster.keeps_options(settings, minor_of(kept.version))):
         raise display.run_error(
             Text(
                 "according to the state, cluster {name} runs etcd {version}, but was loaded with"

@@ -158,7 +158,7 @@ class ClusterRecord:
 
     @cached_property
     def release(self) -> Release | None:
-        """The release that the cluster keeps without `etcd_version`; None without a member.
+        """The release that the cluster runs; None without a member.
 
         A change of the version counts once a member has restarted with it.
         """
@@ -166,6 +166,19 @@ class ClusterRecord:
         if not members and Operation.DESTROY in self.under_way:
             # The destroy may have kept the instances' data, so their version still counts.
             members = list(self.instances.values())
+        return self._release_of(members)
+
+    @cached_property
+    def kept_release(self) -> Release | None:
+        """The release that the cluster keeps without `etcd_version`; None for a new cluster.
+
+        A create that was killed may have started etcd without recording a member. So a release
+        counts as soon as it is installed.
+        """
+        installed = [each for each in self.instances.values() if each.binary]
+        return self.release or self._release_of(installed)
+
+    def _release_of(self, members: Sequence[InstanceRecord]) -> Release | None:
         # A lost member's record is not updated, so use it only if all members are lost.
         members = [each for each in members if not each.lost] or members
         binaries = [each.binary for each in members if each.binary]

@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from dev.lab.__main__ import _act, _arguments
-from dev.lab.releases import ASCENDING, DEFAULT, RECOMMENDED, VERSIONS
+from dev.lab.releases import ASCENDING, DEFAULT, PREVIOUS, VERSIONS
 from etcd_component.model import releases
 
 STACKS = Path(__file__).parents[3] / "stacks"
@@ -28,9 +28,8 @@ def group(name, **variables):
 def test_a_stack_of_the_lab_names_the_release_of_init_and_builds_no_other(stack):
     file = STACKS / f"Pulumi.{stack}.yaml"
     variables = yaml.safe_load(file.read_text())["config"]["etcd:inventory"]["etcd"]["vars"]
-    assert variables["etcd_version"] == releases.recommended()
-    assert built(f"--stack-file={file}") == (releases.recommended(),)
-    assert built(f"--stack-file={file}", "--etcd=default") == (DEFAULT, releases.recommended())
+    assert variables["etcd_version"] == releases.default()
+    assert built(f"--stack-file={file}") == (releases.default(),)
 
 
 @pytest.mark.parametrize(
@@ -40,8 +39,8 @@ def test_a_stack_of_the_lab_names_the_release_of_init_and_builds_no_other(stack)
         (group("etcd", etcd_version=f"v{OLD}"), {OLD}),
         (group("etcd"), {DEFAULT}),
         (group("etcd", etcd_version=OLD) | group("b", etcd_cluster="b"), {OLD, DEFAULT}),
-        (group("a", etcd_version=OLD) | group("b", etcd_version=RECOMMENDED), {OLD, RECOMMENDED}),
-        (group("etcd", etcd_version=f"{OLD}0", etcd_install="package"), {RECOMMENDED}),
+        (group("a", etcd_version=OLD) | group("b", etcd_version=PREVIOUS), {OLD, PREVIOUS}),
+        (group("etcd", etcd_version=f"{OLD}0", etcd_install="package"), {DEFAULT}),
         ({}, {DEFAULT}),
     ],
 )

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from dev.lab.releases import RECOMMENDED
+from dev.lab.releases import DEFAULT
 from tests.live.conftest import systems_for
 from tests.support.plugins.quick import layers
 
@@ -108,7 +108,7 @@ def test_the_default_has_the_story_and_no_part_that_builds(run):
 
 
 def test_the_story_alone_gets_only_the_systems_of_make_up(run):
-    assert systems_for(ROOT / file for file in selected(run())) == {"versions": (RECOMMENDED,)}
+    assert systems_for(ROOT / file for file in selected(run())) == {"versions": (DEFAULT,)}
     assert systems_for(ROOT / file for file in selected(run("live"))) == {"mixed": True}
 
 

@@ -8,6 +8,7 @@ import pulumi
 import pytest
 
 from etcd_component.cli.stack import Stack
+from etcd_component.etcd_api import versions
 from etcd_component.model import releases
 from etcd_component.state import backend
 from etcd_component.state.last_update import LastUpdate
@@ -16,7 +17,8 @@ from tests.unit.helpers.program import recording
 from tests.unit.helpers.state.exported import export, stack_of, state_after
 
 NEWER = releases.with_sums(
-    releases.published_checksums(), f"{'c' * 64}  etcd-v3.6.90-linux-amd64.tar.gz"
+    releases.published_checksums(),
+    "\n".join(f"{'c' * 64}  etcd-v{minor}.90-linux-amd64.tar.gz" for minor in ("3.6", "3.7")),
 )
 
 
@@ -46,9 +48,8 @@ def loaded(read, context):
 
 @pytest.mark.parametrize("version", ["3.5.33", "3.6.14", "3.7.1"])
 def test_members_old_and_new_get_the_running_version(loaded, version):
-    model, warnings = loaded(after(version), size=3)
+    model, _ = loaded(after(version), size=3)
     assert versions_in(recording.record(model, before=after(version))) == {version}
-    assert "3.6.90" not in warnings
 
 
 @pytest.mark.parametrize("deleted", [("-rollout", "-member"), ("-rollout", "-member", "-binary")])
@@ -73,12 +74,25 @@ def test_upload_needs_the_archive_of_the_running_version_only(loaded, tmp_path):
     assert model.settings.version == "3.6.13"
 
 
-def test_new_cluster_is_told_of_a_default_from_the_checksums_file(loaded):
-    failed = after("3.6.13", without=lambda each: each.name.endswith(("-member", "-certified")))
-    for previous in (LastUpdate(), failed):
-        model, warnings = loaded(previous)
-        assert model.settings.version == "3.6.90"
-        assert "starts with etcd 3.6.90" in warnings
+def test_new_cluster_gets_the_default_whatever_the_checksums_file_lists(loaded):
+    model, _ = loaded(LastUpdate())
+    assert not versions.reads_beyond_permission(model.settings.version)
+    assert model.settings.version == releases.default()
+
+
+def test_create_that_was_killed_while_the_members_started_keeps_it(loaded):
+    """The state has no member then, although etcd may run and have data."""
+    later = ("-member", "-certified", "-rollout", "-access")
+    previous = after("3.6.16", without=lambda each: each.name.endswith(later))
+    model, _ = loaded(previous)
+    assert model.settings.archive_sha256 == {"amd64": "a" * 64, "arm64": "b" * 64}
+    assert versions_in(recording.record(model, before=previous)) == {"3.6.16"}
+
+
+def test_create_that_installed_no_etcd_gets_the_default(loaded):
+    later = ("-binary", "-member", "-certified", "-rollout", "-access")
+    previous = after("3.6.13", without=lambda each: each.name.endswith(later))
+    assert loaded(previous)[0].settings.version == releases.default()
 
 
 @pytest.mark.parametrize(("former", "new"), [("3.5.33", "3.6.13"), ("3.6.13", "3.5.33")])
@@ -92,11 +106,16 @@ def test_interrupted_change_goes_on_once_a_member_has_restarted(loaded, former, 
     assert version_after("-binary", "-1-rollout") == new
 
 
-def test_component_keeps_it_for_a_program_that_loads_without_the_state(read):
+@pytest.mark.parametrize("version", ["3.5.33", "3.6.16", "3.7.1"])
+def test_component_keeps_it_for_a_program_that_loads_without_the_state(read, version):
     (model,), _ = read(inventory())
-    assert versions_in(recording.record(model, before=after("3.6.13"), review=True)) == {"3.6.13"}
+    assert versions_in(recording.record(model, before=after(version), review=True)) == {version}
+
+
+def test_such_a_program_must_name_it_if_an_option_depends_on_it(read):
+    (model,), _ = read(inventory(etcd_options={"feature-gates": "PriorityRequest=true"}))
     with pytest.raises(pulumi.RunError, match="load in the program"):
-        recording.record(model, before=after("3.5.33"), review=True)
+        recording.record(model, before=after("3.6.16"), review=True)
 
 
 @pytest.mark.usefixtures("context")

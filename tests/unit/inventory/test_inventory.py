@@ -62,7 +62,7 @@ def test_defaults_are_those_of_pigsty(cluster: MakeCluster) -> None:
         False,
     )
     settings = model.settings
-    assert settings.version == releases.newest("3.6")
+    assert settings.version == releases.default()
     assert (settings.election_timeout, settings.heartbeat_interval) == (1000, 100)
     assert (settings.quota_bytes, settings.compaction_retention) == (8 * 1024**3, "24h")
     assert (settings.safeguard, settings.rm_data, settings.rm_pkg) == (None, True, False)
@@ -304,22 +304,13 @@ def test_packages_need_no_checksum(cluster: MakeCluster, install: str) -> None:
 def test_the_path_of_an_uploaded_archive_is_relative_to_the_inventory(
     cluster: MakeCluster, tmp_path: Path
 ) -> None:
-    (tmp_path / "etcd-3.6.16-arm64").touch()
+    (tmp_path / f"etcd-{releases.default()}-arm64").touch()
     settings = cluster(
         numbered("10.10.10.1", etcd_arch="arm64"),
         etcd_install="upload",
         etcd_archive_file="etcd-{version}-{arch}",
     ).settings
-    assert settings.archive_file_for("arm64") == f"{tmp_path}/etcd-3.6.16-arm64"
-
-
-def test_the_default_version_is_the_newest_with_a_checksum(
-    read: Read, context: BuildContext
-) -> None:
-    mirror = dataclasses.replace(context, checksums={"3.6.99": {"amd64": HEX}, "3.7.9": {}})
-    (cluster,), _ = read(THREE, context=mirror)
-    assert cluster.settings.version == "3.6.99"
-    assert cluster.settings.archive_sha256 == {"amd64": HEX}
+    assert settings.archive_file_for("arm64") == f"{tmp_path}/etcd-{releases.default()}-arm64"
 
 
 def test_the_inventory_overrides_the_defaults_of_the_stack(
@@ -456,15 +447,15 @@ def test_alternative_names_of_a_variable_must_have_the_same_value(
         ("etcd_metrics", "all", "is not one of basic, extensive"),
         ("etcd_log_level", "trace", "is not one of debug, info, warn"),
         ("etcd_options", ["a"], "it is a list, not a mapping"),
-        ("etcd_options", {"no-such-key": 1}, "etcd 3.6 has no such option"),
+        ("etcd_options", {"no-such-key": 1}, "etcd 3.7 has no such option"),
         # These would allow a login without a password, or replace the list of revoked certificates.
         (
             "etcd_options",
             {"client-transport-security": {"client-cert-auth": True}},
             "managed by this",
         ),
-        ("etcd_options", {"client-cert-auth": True}, "etcd 3.6 has no such option"),
-        ("etcd_options", {"ClientTLSInfo": {"CRLFile": ""}}, "etcd 3.6 has no such option"),
+        ("etcd_options", {"client-cert-auth": True}, "etcd 3.7 has no such option"),
+        ("etcd_options", {"ClientTLSInfo": {"CRLFile": ""}}, "etcd 3.7 has no such option"),
         ("etcd_root_password", "", "it is empty"),
         ("etcd_root_password", 12345678, "it is not text"),
         ("etcd_root_password", "é" * 37, "it has 74 bytes"),
@@ -741,7 +732,7 @@ def test_one_learner_is_allowed_by_default(errors: Errors, cluster: MakeCluster)
         "10.10.10.3": {"etcd_seq": 3, "etcd_learner": True},
     }
     (error,) = errors(group(hosts))
-    assert error.problem == "2 learners; etcd 3.6 allows 1"
+    assert error.problem == "2 learners; etcd 3.7 allows 1"
     assert "{max-learners: 2}" in error.fix
     assert cluster(hosts, etcd_options={"max-learners": 2}).quorum == 1
 
@@ -900,7 +891,7 @@ def test_an_inefficient_number_of_voters_gets_a_warning(
         ({"etcd_quota": "16GiB"}, "a quota of 16 GiB is more than the 8 GiB"),
         (
             {"etcd_options": {"experimental-memory-mlock": True}},
-            "experimental-memory-mlock has another name in etcd 3.6; using memory-mlock: True",
+            "experimental-memory-mlock has another name in etcd 3.7; using memory-mlock: True",
         ),
         ({"ansible_ssh_common_args": "-J gate"}, "etcd:sshBastion"),
         ({"ansible_ssh_common_args": "-o ProxyCommand=tunnel"}, "etcd:sshTransport set to openssh"),

@@ -98,7 +98,7 @@ def test_the_example_stack_file_has_the_default_values(load_stack: Load) -> None
         host: {"etcd_seq": line["etcd_seq"]} for host, line in configured["etcd"]["hosts"].items()
     }
     example = load_stack({**STACK, "inventory": configured})
-    etcd = {"hosts": hosts, "vars": {"etcd_version": releases.recommended()}}
+    etcd = {"hosts": hosts, "vars": {"etcd_version": releases.default()}}
     default = load_stack({**STACK, "inventory": {"etcd": etcd}})
     assert (example.clusters, example.warnings) == (default.clusters, default.warnings)
 
@@ -182,12 +182,15 @@ def test_paths_in_an_inventory_file_are_relative_to_it(load_stack: Load, tmp_pat
 
 
 def test_the_site_file_can_set_a_mirror(load_stack: Load, tmp_path: Path) -> None:
-    (tmp_path / "SHA256SUMS").write_text(f"{HEX}  etcd-v3.6.99-linux-amd64.tar.gz\n")
+    (tmp_path / "SHA256SUMS").write_text(f"{HEX}  etcd-v{releases.default()}-linux-amd64.tar.gz\n")
     mirror = "http://10.10.10.1/{version}/{arch}.tgz"
     (cluster,) = load_stack(
         STACK, site_file={"archiveUrl": mirror, "checksumsFile": "../SHA256SUMS"}
     ).clusters
-    assert cluster.settings.archive_url_for("amd64") == "http://10.10.10.1/3.6.99/amd64.tgz"
+    assert (
+        cluster.settings.archive_url_for("amd64")
+        == f"http://10.10.10.1/{releases.default()}/amd64.tgz"
+    )
     assert cluster.settings.archive_sha256 == {"amd64": HEX}
 
 

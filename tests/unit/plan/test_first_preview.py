@@ -20,7 +20,6 @@ from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
-from tests.unit.helpers.state.exported import stack_of
 from tests.unit.helpers.state.states import after
 
 NEW = StackRecord()
@@ -102,22 +101,12 @@ def test_nodes_that_may_still_boot_get_one_warning(without_answers, read, contex
     assert str(warning).startswith("etcd-1, etcd-2 and etcd-3 are not ready yet (")
 
 
-def test_a_new_cluster_without_a_version_gets_the_line_and_the_reason(advice):
-    (warning,) = advice()
-    assert warning == Code("default-release-has-bug", version="3.6.16")
-    assert "lets a user read all keys that sort after its own" in str(warning)
-    assert f'etcd_version: "{releases.recommended()}"' in str(warning)
-    assert not advice(etcd_version=releases.recommended())
-
-
-def test_the_advice_on_the_version_is_only_for_that_preview(advice):
-    assert not advice(etcd_version="3.6.16")
-    assert not advice(is_preview=False)
-    assert not advice(stack_of(after(3)))
-    assert not advice(UNAVAILABLE)
+def test_a_new_cluster_without_a_version_gets_no_warning_of_its_release(advice):
+    assert not advice(etcd_clients={"app": {"kind": "generic", "prefix": "/app/"}})
 
 
 def test_a_cluster_with_an_affected_user_hears_of_the_bug_once(advice):
-    (warning,) = advice(etcd_clients={"app": {"kind": "generic", "prefix": "/app/"}})
+    clients = {"app": {"kind": "generic", "prefix": "/app/"}}
+    (warning,) = advice(etcd_version="3.6.16", etcd_clients=clients)
     assert warning == Code("release-has-bugs")
-    assert f'etcd_version: "{releases.recommended()}"' in str(warning)
+    assert f'etcd_version: "{releases.default()}"' in str(warning)

@@ -144,7 +144,7 @@ class Blueprint:
         """Write all files, or none if one of them exists."""
         nodes, user, key = self.nodes or _EXAMPLES, self.ssh_user, self.ssh_key
         parameters = {
-            "version": releases.recommended(),
+            "version": releases.default(),
             **({"archive_url": self.mirror} if self.mirror else {}),
             **dict.fromkeys(("safeguard", "defrag", "backup"), True),
         }

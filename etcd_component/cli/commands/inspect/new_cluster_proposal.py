@@ -83,7 +83,7 @@ def propose(
             "etcd_port": port,
             "etcd_peer_port": port + 1,
             "etcd_data": f"{parent}/etcd-{name}",
-            "etcd_version": releases.recommended(),
+            "etcd_version": releases.default(),
             "etcd_safeguard": True,
             "etcd_defrag": True,
             "etcd_backup": True,

@@ -87,7 +87,7 @@ def test_a_copy_of_unknown_origin_needs_a_source(tmp_path, monkeypatch):
 def test_a_project_names_its_etcd_and_the_oldest_engine(tmp_path):
     assert run("init", tmp_path)[0] == 0
     stack = (tmp_path / "stacks/Pulumi.prod.yaml").read_text()
-    assert f"etcd_version: {releases.recommended()}\n" in stack
+    assert f"etcd_version: {releases.default()}\n" in stack
     project = yaml.safe_load((tmp_path / "Pulumi.yaml").read_text())
     assert project["requiredPulumiVersion"] == f">={tested_versions.OLDEST_ENGINE}"
 

@@ -365,7 +365,7 @@ def test_the_download_is_tried_as_a_typed_program_declares_it(desk):
     assert init_typed_with(desk, proxy) == 0
     _, words, _, stdin = desk.agent.call_args.args
     assert " ".join(words) == (
-        f"archive-check --cluster etcd --terms arguments --version {releases.recommended()}"
+        f"archive-check --cluster etcd --terms arguments --version {releases.default()}"
         " --url https://mirror.invalid/a.tgz --proxy http://proxy.invalid:3128 --no-proxy b.invalid"
     )
     assert stdin == "me:hidden"

@@ -60,7 +60,7 @@ def test_the_advised_lines_end_the_warning(site, last, fixed):
     assert advised(found) == [fixed]
     assert warnings(site, fixed, etcd_archive_sha256="b" * 64, **client()) == []
     alternatives = advised(found, "upgrade-to-recommended-release")
-    assert alternatives == ([] if last.startswith("3.5") else [releases.recommended()])
+    assert alternatives == ([] if last.startswith("3.5") else [releases.default()])
     for version in alternatives:
         assert warnings(site, version, **client()) == []
 
