@@ -15,6 +15,7 @@ import yaml
 
 from dev.walk import advice
 from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Edit, EditKind, Manual, Step
+from etcd_component.etcd_api import minors
 
 Remedy = tuple[Step, ...]
 """Steps that are taken one after another."""
@@ -48,8 +49,9 @@ _CORRECTIONS: Mapping[str, Callable[[re.Match[str]], Remedy]] = {
     r"\b[Uu]ndo (only )?(this|the|that) (edit|change)": lambda _: (UNDO, UP),
     r"delete this instance's|Set etcd_restore .* again": lambda _: (UNDO, UP),
     rf"\b[Ss]et {_SETTING}.*?(?=\. | error: |$)": _settings,
-    r"et etcd_version to [^,]* first, such as ([\d.]+)": lambda match: (
-        Edit("etcd_version", match[1]),
+    # The lab serves one release of each minor version.
+    r"et etcd_version to [^,]* first, such as (\d+\.\d+)": lambda match: (
+        Edit("etcd_version", minors.SUPPORTED[match[1]].tested_release),
         UP,
     ),
     # That step is for a host whose line was deleted, so only the second way applies.

@@ -11,8 +11,22 @@ _PATCHES: Final = 200
 """No minor version has had nearly as many releases."""
 
 FAULTS: Final = {
-    versions.reads_beyond_permission: "A user can read the keys that sort after its own.",
-    versions.leaks_watch_events: "A user who may read one key gets the watch events of others.",
+    versions.skips_checks_in_nested_transactions: (
+        "**Neither passwords nor prefixes protect any key**, because nested transactions skip the"
+        " permission checks (CVE-2026-33343)."
+    ),
+    versions.reads_beyond_permission: "**A user can read all keys that sort after its own.**",
+    versions.leaks_watch_events: (
+        "A user who may read one key can watch all later keys (GHSA-xg4h-6gfc-h4m8)."
+    ),
+    versions.lists_members_without_login: (
+        "A certificate without a password can compact the history, raise and disarm alarms, list"
+        " the members, and use leases (CVE-2026-33413)."
+    ),
+    versions.skips_checks_in_transaction_writes: (
+        "A write within a transaction can return the former value, or attach a lease, without the"
+        " permission for that."
+    ),
     versions.lists_members_for_root_only: (
         "**Patroni cannot start** without the role `root`, which the member list requires."
     ),

@@ -39,6 +39,8 @@ class Minor(NamedTuple):
 
     # Each field NAME_before is the first release without the fault that the function NAME in
     # `versions` describes. It is the release .0 if this minor version never had the fault.
+    skips_checks_in_nested_transactions_before: str
+    skips_checks_in_transaction_writes_before: str
     leaks_watch_events_before: str
     reads_beyond_permission_before: str
     forgets_learner_in_update_before: str
@@ -134,6 +136,8 @@ SUPPORTED = index_by_name(
             "3.5.26": "before 3.5.26, an upgrade to 3.6 can restore removed members",
         },
         adoptable_from="3.5.11",
+        skips_checks_in_nested_transactions_before="3.5.28",
+        skips_checks_in_transaction_writes_before="3.5.30",
         leaks_watch_events_before="3.5.33",
         reads_beyond_permission_before="3.5.37",
         forgets_learner_in_update_before="3.5.31",
@@ -158,6 +162,8 @@ SUPPORTED = index_by_name(
         tested_release="3.6.16",
         refused_before={},
         adoptable_from="3.6.0",
+        skips_checks_in_nested_transactions_before="3.6.9",
+        skips_checks_in_transaction_writes_before="3.6.11",
         leaks_watch_events_before="3.6.14",
         reads_beyond_permission_before="3.6.18",
         forgets_learner_in_update_before="3.6.12",
@@ -190,6 +196,8 @@ SUPPORTED = index_by_name(
         tested_release="3.7.3",
         refused_before={},
         adoptable_from="3.7.0",
+        skips_checks_in_nested_transactions_before="3.7.0",
+        skips_checks_in_transaction_writes_before="3.7.0",
         leaks_watch_events_before="3.7.1",
         # 3.7.5 has the fix too, but no release of 3.7 is affected: its decoder drops an empty range
         # end.

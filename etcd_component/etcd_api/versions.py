@@ -27,6 +27,37 @@ def numbers(version: str) -> list[int]:
     return [int(number) for number in re.findall(r"\d+", version)[:3]]
 
 
+def first_secure(minor: str) -> str:
+    """Return the first release of a supported minor version without a known gap in its checks."""
+    record = minors.SUPPORTED[minor]
+    fixes = (
+        record.skips_checks_in_nested_transactions_before,
+        record.skips_checks_in_transaction_writes_before,
+        record.reads_beyond_permission_before,
+        record.leaks_watch_events_before,
+        record.lists_members_without_login_before,
+    )
+    return max(fixes, key=numbers)
+
+
+def has_security_gap(version: str) -> bool:
+    """Return whether a release lets anybody do more than a login and its permissions allow."""
+    return _is_before(version, lambda minor: first_secure(minor.name))
+
+
+def skips_checks_in_nested_transactions(version: str) -> bool:
+    """Return whether a transaction within a transaction may read and write any key.
+
+    Source: CVE-2026-33343
+    """
+    return _is_before(version, lambda minor: minor.skips_checks_in_nested_transactions_before)
+
+
+def skips_checks_in_transaction_writes(version: str) -> bool:
+    """Return whether a write in a transaction may get the former value, or attach any lease."""
+    return _is_before(version, lambda minor: minor.skips_checks_in_transaction_writes_before)
+
+
 def leaks_watch_events(version: str) -> bool:
     """Return whether a user who may read one key can get the watch events of other keys.
 

@@ -7,17 +7,10 @@ from collections.abc import Callable, Mapping
 from importlib import resources
 from typing import Any
 
-from etcd_component.advice import clients
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.etcd_api import minors
-from etcd_component.etcd_api.versions import (
-    defragments_unsafely,
-    is_older,
-    leaks_watch_events,
-    lists_members_without_login,
-    minor_of,
-)
+from etcd_component.etcd_api.versions import first_secure, has_security_gap, is_older, minor_of
 from etcd_component.model.errors import InvalidValue
 
 ARCHITECTURES = ("amd64", "arm64")
@@ -54,15 +47,15 @@ def require_supported(text: str) -> str:
     changelogs and advisories.
     """
     if re.fullmatch(r"v?\d+\.\d+", text):
-        raise InvalidValue(f'"{text}" is a minor version, not a release', _example(text))
+        raise InvalidValue(f'"{text}" is a minor version, not a release', _example())
     if not _RELEASE.fullmatch(text):
-        raise InvalidValue(f'"{text}" is not a released version of etcd', _example(text))
+        raise InvalidValue(f'"{text}" is not a released version of etcd', _example())
     version = ".".join(str(part) for part in number(text))
     if reason := why_too_old(version):
-        raise InvalidValue(f"etcd {version} is not supported: {reason}", _example(text))
+        raise InvalidValue(f"etcd {version} is not supported: {reason}", _example())
     if minor_of(version) not in minors.SUPPORTED:
         problem = f"etcd {version} is not supported, only {', '.join(minors.SUPPORTED)}"
-        raise InvalidValue(problem, _example(text))
+        raise InvalidValue(problem, _example())
     return version
 
 
@@ -75,22 +68,8 @@ def why_too_old(version: str) -> str:
     return next((reason for first, reason in refused.items() if is_older(version, first)), "")
 
 
-def _example(text: str) -> str:
-    minor = ".".join(re.findall(r"\d+", text)[:2])
-    example = newest(minor) or newest(minors.DEFAULT.name)
-    return f'write a release such as "{example}", in quotes'
-
-
-def vulnerability_warning(version: str) -> str | None:
-    """Return a warning about a supported release with a known vulnerability, else None."""
-    if not leaks_watch_events(version):
-        return None
-    secure = minors.SUPPORTED[minor_of(version)].leaks_watch_events_before
-    faults = "leaks watch events of other keys to users who may read one key (GHSA-xg4h-6gfc-h4m8)"
-    if defragments_unsafely(version):
-        faults += ", and `etcdctl defrag` can corrupt its data"
-    first = f", but {clients.BEFORE_UPGRADE}" if lists_members_without_login(version) else ""
-    return f"etcd {version} {faults}; upgrade to {secure} or later{first}"
+def _example() -> str:
+    return f'write a release such as "{default()}", in quotes'
 
 
 @functools.cache
@@ -129,6 +108,20 @@ def default() -> str:
     return version
 
 
+def secure(minor: str, checksums: Checksums | None = None) -> str:
+    """Return the release of a supported minor version that messages may offer.
+
+    It has no known security gap. It has a checksum too, unless no such release has one.
+    """
+    known = newest(minor, checksums)
+    return known if known and not has_security_gap(known) else first_secure(minor)
+
+
+def can_change_to_default(running: str) -> bool:
+    """Return whether one update can bring a cluster from this release to the default."""
+    return not is_older(running, minors.DEFAULT.upgrade_floor or "")
+
+
 def checksums_url(version: str) -> str:
     """Return the URL of the SHA256SUMS file that etcd publishes with a release."""
     return f"https://github.com/etcd-io/etcd/releases/download/v{version}/SHA256SUMS"
@@ -146,6 +139,11 @@ def checksums_to_set(version: str) -> str:
         version=version,
         flag=either("", " --typed"),
     )
+
+
+def and_checksums(version: str) -> str:
+    """Return the words to append to the advice to set this release; empty if it has checksums."""
+    return "" if version in published_checksums() else " and " + checksums_to_set(version)
 
 
 def with_sums(
@@ -174,7 +172,7 @@ def with_sums(
         raise InvalidValue(
             "it has no checksum of an etcd release",
             "use the SHA256SUMS file of a release, with lines such as"
-            " `<64 hex digits>  etcd-v3.6.14-linux-amd64.tar.gz`",
+            f" `<64 hex digits>  etcd-v{default()}-linux-amd64.tar.gz`",
         )
     merged = dict(checksums)
     for version, sums in own.items():

@@ -14,9 +14,8 @@ PROGRAMS = sorted({each.name for each in ROOT.glob("examples/*/")} - {"clients",
 """The examples that declare a cluster."""
 
 
-def test_the_recommended_release_keeps_users_to_their_keys():
-    assert not versions.reads_beyond_permission(releases.default())
-    assert releases.vulnerability_warning(releases.default()) is None
+def test_the_default_release_keeps_users_to_their_keys():
+    assert not versions.has_security_gap(releases.default())
 
 
 @pytest.mark.parametrize("pattern", [*PAGES, *(f"examples/{name}/*" for name in PROGRAMS)])

@@ -24,5 +24,4 @@ def test_the_table_of_faults_names_only_supported_releases_that_have_them():
 def test_each_fault_of_the_records_is_in_the_table():
     fields = [name for name in minors.Minor._fields if name.endswith(("_before", "_root_only"))]
     unlisted = {name.removesuffix("_before") for name in fields} - {f.__name__ for f in FAULTS}
-    # The first are not supported, and the security policy has the second.
-    assert unlisted == {"refused", "lists_members_without_login"}
+    assert unlisted == {"refused"}

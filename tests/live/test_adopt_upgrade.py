@@ -53,7 +53,7 @@ def printed_stack(project, former):
     done = inspect(former.lab, project.program, *map(former.address, former.seqs))
     assert done.returncode == 0
     config = {"inventory": yaml.safe_load(done.stdout)}
-    assert config["inventory"]["etcd"]["vars"]["etcd_version"] == releases.newest("3.5")
+    assert config["inventory"]["etcd"]["vars"]["etcd_version"] == releases.secure("3.5")
     stack = project.stack(config)
     stack.edit(etcd_version=TARGET)
     return stack

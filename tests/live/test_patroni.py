@@ -114,7 +114,7 @@ def test_an_older_patroni_keeps_its_primary_if_the_advice_is_followed(
 ) -> None:
     nodes.add_release(OLDEST)
     stack = project.stack(inventory(nodes, 3, etcd_version=OLDEST, etcd_clients=CLIENTS))
-    assert "or later, but first update any Patroni that logs in to 4.1.3" in stack.up().text
+    assert "but first update any Patroni that logs in to 4.1.3" in stack.up().text
     install_client_files(stack, pair, "pg-main", tmp_path)
     pair.install_older_patroni()
     pair.start(**SHORT_TIMES)

@@ -38,6 +38,7 @@ from etcd_component.agent.runtime import hold_file, markers, node_state, restore
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.process import run as run_program
 from etcd_component.etcd_api.errors import NotFound
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.shared.members.peer import parse_peers
@@ -136,7 +137,7 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
             Text(
                 "{reason}; no changes were made. Set {etcd_version} to {version} or newer",
                 reason=reason,
-                version=contents.version,
+                version=minor_of(contents.version),
             )
         )
     # Require space for two copies, because `verify` may restore its own copy on the same disk.

@@ -183,7 +183,7 @@ def _build_settings(
     # about a missing checksum. `plan` refuses to add a member while the checksum is missing.
     is_adopted = default_version.is_adopted(name, settings, context)
     checksum_errors = Diagnostics() if is_adopted else diagnostics
-    checksums = _checksums(location, settings, vars_, context, checksum_errors)
+    checksums = _checksums(name, group, settings, context, checksum_errors)
     settings = replace(settings, archive_sha256=checksums)
     _check_times(settings, vars_, diagnostics)
     if settings.install in {"package", "preinstalled"} and "etcd_version" not in vars_:
@@ -248,22 +248,22 @@ def _read_options(
 
 
 def _checksums(
-    location: str, settings: Settings, vars_: Vars, context: BuildContext, diagnostics: Diagnostics
+    name: str, group: Group, settings: Settings, context: BuildContext, diagnostics: Diagnostics
 ) -> Mapping[str, str]:
     """Return the release's checksums by architecture; empty unless an archive is installed."""
     if settings.install not in {"archive", "upload"}:
         return MappingProxyType({})
-    if "etcd_archive_sha256" in vars_:
+    if "etcd_archive_sha256" in group.vars:
         return settings.archive_sha256
     if checksums := context.checksums.get(settings.version):
         return MappingProxyType(dict(checksums))
-    version = vars_.get("etcd_version")
-    newest = releases.newest(settings.minor, context.checksums)
+    version = group.vars.get("etcd_version")
+    other = default_version.alternative(name, settings, context)
     diagnostics.error(
-        version.location if version else f"{location}.vars.etcd_version",
+        version.location if version else f"{group.location}.vars.etcd_version",
         f"the checksum of etcd {settings.version} is unknown",
         releases.missing_checksums_remedy(settings.version)
-        + (f', or use "{newest}"' if newest else ""),
+        + (f', or use "{other}"' if other else ""),
     )
     return MappingProxyType({})
 

@@ -18,6 +18,16 @@ def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diag
     return releases.default()
 
 
+def alternative(cluster: str, settings: Settings, context: BuildContext) -> str | None:
+    """Return a secure release with a checksum that could replace the configured one, if any."""
+    secure = releases.secure(settings.minor, context.checksums)
+    if secure in context.checksums:
+        return secure
+    running = context.previous.cluster(cluster).release
+    is_within_reach = running is None or releases.can_change_to_default(running.version)
+    return releases.default() if is_within_reach else None
+
+
 def is_adopted(cluster: str, settings: Settings, context: BuildContext) -> bool:
     """Return whether the version comes from an existing cluster that the stack takes over.
 

@@ -14,7 +14,7 @@ from etcd_component.inventory.building.options import known_keys
 from etcd_component.inventory.checks import client_advice, option_advice
 from etcd_component.inventory.reading import limits
 from etcd_component.inventory.values.quantities import nanoseconds
-from etcd_component.model import Cluster, Node, quorum, releases
+from etcd_component.model import Cluster, Node, quorum
 from etcd_component.model.errors import ConfigurationError, Diagnostics
 from etcd_component.shared.machine.paths import overlap
 
@@ -285,8 +285,6 @@ def advice(builder: ClusterBuilder) -> Iterator[str]:
             f"{arithmetic}, but every write waits for {cluster.quorum} of them:"
             f" 5 tolerate 2 failures, {MANY_VOTERS} tolerate 3"
         )
-    if vulnerability := releases.vulnerability_warning(settings.version):
-        yield vulnerability
     yield from option_advice.warnings(settings.options, settings.minor, builder.option_path)
     yield from client_advice.warnings(settings)
     # The members of a cluster that the stack took over may still have RSA keys, so skip the warning

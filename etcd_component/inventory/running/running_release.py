@@ -7,7 +7,7 @@ from collections.abc import Collection
 
 from etcd_component.advice import clients
 from etcd_component.etcd_api.versions import (
-    lists_members_for_root_only,
+    has_security_gap,
     lists_members_without_login,
     minor_of,
     numbers,
@@ -19,9 +19,8 @@ from etcd_component.shared.adoption.found import Found, oldest_version
 def propose(members: Collection[Found]) -> str:
     """Return the release that the adoption should give all members.
 
-    Usually that is the newest release that a member runs. If that release is too old to be
-    supported, or the members would be upgraded to a release that lists members only for root (which
-    locks Patroni out), return the newest known release of the same minor version.
+    That is the release that they run, if all run the same supported one. Otherwise the adoption has
+    to upgrade some, so return a release of the same minor version without a known security gap.
 
     If another stack of this program installed all members, return the oldest running release. The
     adoption then reverts a change of the version that only some members have got.
@@ -29,10 +28,10 @@ def propose(members: Collection[Found]) -> str:
     if all(found.installed for found in members):
         return oldest_version(members)
     newest = max((found.version for found in members), key=numbers)
-    locks_patroni_out = newest != oldest_version(members) and lists_members_for_root_only(newest)
-    if not releases.why_too_old(newest) and not locks_patroni_out:
+    stays = newest == oldest_version(members) and not releases.why_too_old(newest)
+    if stays or not has_security_gap(newest):
         return newest
-    return releases.newest(minor_of(newest)) or newest
+    return releases.secure(minor_of(newest))
 
 
 def upgrade_note(members: Collection[Found]) -> str:
@@ -41,6 +40,8 @@ def upgrade_note(members: Collection[Found]) -> str:
     if oldest == version:
         return ""
     text = f"The adoption upgrades etcd from {oldest} to {version}."
+    if version not in releases.published_checksums():
+        text += f"\nAdd the checksums that `etcd-cluster checksums {version}` prints."
     if lists_members_without_login(oldest) and not lists_members_without_login(version):
         text += f"\nFor that, {clients.BEFORE_UPGRADE}."
     return text

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from etcd_component.advice.text import Text, join
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model import Cluster, Instance, Restore
 from etcd_component.model.errors import InvalidInventory, InvalidValue
 from etcd_component.plan.restore import latest_backup
@@ -260,9 +261,8 @@ def _choose_copy(copies: Sequence[FoundBackup], seed: str, number: int) -> Found
 
 def _require_usable(cluster: Cluster, wanted: Restore, backup: Entry) -> None:
     if reason := explain_unreadable(backup.name, backup.version, cluster.settings.version):
-        raise InvalidValue(
-            reason, Text("set {etcd_version} to {version} or newer", version=backup.version)
-        )
+        minor = minor_of(backup.version)
+        raise InvalidValue(reason, Text("set {etcd_version} to {minor} or newer", minor=minor))
     if excess := find_quota_problem(backup.name, backup.size, cluster.settings.quota_bytes):
         raise InvalidValue(excess.problem, excess.fix)
     known = {key.recipient for key in wanted.keys}

@@ -40,7 +40,12 @@ def with_upgrade(cluster: Cluster, members: Collection[Found]) -> Cluster:
     raise InvalidValue(
         f"it runs etcd {join_words(running)}, so its adoption must upgrade it to a later release of"
         " the same minor version",
-        Text('set {etcd_version:"{proposed}"}{first}', proposed=proposed, first=first),
+        Text(
+            'set {etcd_version:"{proposed}"}{checksums}{first}',
+            proposed=proposed,
+            checksums=releases.and_checksums(proposed),
+            first=first,
+        ),
     )
 
 

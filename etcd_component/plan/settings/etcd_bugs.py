@@ -7,7 +7,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, join
-from etcd_component.etcd_api import minors, versions
+from etcd_component.etcd_api import versions
 from etcd_component.etcd_api.auth import NO_END, declared_name
 from etcd_component.model import ROOT, Cluster, Settings, User, releases
 from etcd_component.model.errors import InvalidValue
@@ -61,6 +61,7 @@ def _find_patroni_lockout(settings: Settings) -> MachineFinding | None:
         names.append("the users that Pigsty creates")
     if not names:
         return None
+    secure = releases.secure(settings.minor)
     return MachineFinding(
         Coded(
             "release-locks-out-patroni",
@@ -70,26 +71,25 @@ def _find_patroni_lockout(settings: Settings) -> MachineFinding | None:
             users=_name_users(names),
         ),
         Remedy(
-            'choose a later release, such as {etcd_version:"{newest}"}',
-            edit=Edit("etcd_version", releases.newest(settings.minor)),
-            newest=releases.newest(settings.minor),
+            'choose a later release, such as {etcd_version:"{secure}"}{checksums}',
+            edit=Edit("etcd_version", secure),
+            secure=secure,
+            checksums=releases.and_checksums(secure) if _installs_archive(settings) else "",
         ),
     )
 
 
 def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[PlanProblem]:
-    """Warn once of all faults that affect a user, and name the upgrade that ends them."""
+    """Warn once of the faults that affect a cluster, and name the upgrade that ends them."""
     cluster = plan.cluster
     settings = cluster.settings
-    faults = [*_describe_read_bug(cluster), *_describe_root_only_bugs(cluster)]
-    if not (settings.requires_login and faults):
+    if not (faults := [*_describe_faults(cluster)]):
         return
-    fixed = minors.SUPPORTED[settings.minor].reads_beyond_permission_before
     is_lenient = versions.lists_members_without_login(settings.version)
     advice = Text(
         "To upgrade{when}, {how}{first}",
         when=" after the adoption" if plan.adopting else "",
-        how=_how_to_install(settings, fixed),
+        how=_how_to_install(settings, releases.secure(settings.minor)),
         first=f"; but {clients.BEFORE_UPGRADE}" if is_lenient else "",
     )
     text = Coded(
@@ -98,25 +98,51 @@ def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[PlanProblem]:
         version=settings.version,
         faults=join(". It also ", faults),
     )
+    is_severe = versions.skips_checks_in_nested_transactions(settings.version)
     yield PlanProblem(
         plan.place,
         text,
         by_hand(Action.OTHER, advice),
         is_warning=True,
-        rank=Rank.MINOR,
+        rank=Rank.WARNING if is_severe else Rank.MINOR,
         separator=". ",
     )
 
 
-def _describe_read_bug(cluster: Cluster) -> Iterator[str]:
+def _describe_faults(cluster: Cluster) -> Iterator[str]:
+    if cluster.settings.requires_login:
+        yield from _describe_worst_gap(cluster)
+        yield from _describe_root_only_bugs(cluster)
+    if versions.defragments_unsafely(cluster.settings.version):
+        yield Coded("bug-defrag-corrupts", "can corrupt its data in `etcdctl defrag`")
+
+
+def _describe_worst_gap(cluster: Cluster) -> Iterator[str]:
+    """Yield the gap in the permission checks that gives away the most, and so includes the others.
+
+    Skip the read bug if it is the only gap, and no user could gain anything by it.
+    """
+    version = cluster.settings.version
     names = [user.name for user in cluster.all_users if _reads_up_to_a_limit(cluster, user)]
     if _may_have_undeclared_users(cluster.settings):
         names.append("any undeclared user with limited rights")
-    if names and versions.reads_beyond_permission(cluster.settings.version):
+    leaks_events = versions.leaks_watch_events(version)
+    if versions.skips_checks_in_nested_transactions(version):
+        yield Coded(
+            "bug-nested-transactions",
+            "lets anybody with a certificate of the cluster read and write all keys, even without a"
+            " password (CVE-2026-33343)",
+        )
+    elif versions.reads_beyond_permission(version) and (names or leaks_events):
         yield Coded(
             "bug-reads-beyond-permission",
-            "lets a user read all keys that sort after its own, which concerns {users}",
-            users=_name_users(names),
+            "lets a user read all keys that sort after its own{users}",
+            users=f", which concerns {_name_users(names)}" if names else "",
+        )
+    elif leaks_events:
+        yield Coded(
+            "bug-leaks-watch-events",
+            "lets a user watch all keys that sort after its own (GHSA-xg4h-6gfc-h4m8)",
         )
 
 
@@ -155,13 +181,18 @@ def _may_have_undeclared_users(settings: Settings) -> bool:
     return bool(settings.pigsty_paths or has_inherited) and settings.unmanaged_access != "remove"
 
 
+def _installs_archive(settings: Settings) -> bool:
+    return settings.install in {"archive", "upload"}
+
+
 def _how_to_install(settings: Settings, version: str) -> str:
     pin: str = Coded("upgrade-to-fixed-release", 'set {etcd_version:"{version}"}', version=version)
     if settings.install == "package":
         return pin + " once the nodes' repositories have that release"
     if settings.install == "preinstalled":
         return f"install etcd {version} on the nodes, and " + pin
-    pin += " and " + releases.checksums_to_set(version) + _offer_recommended_release(settings)
+    if checksums := releases.and_checksums(version):
+        pin += checksums + _offer_default_release(settings)
     if settings.install == "upload":
         return Text("provide the archive for {etcd_archive_file}, and {pin}", pin=pin)
     if settings.archive_url != releases.OFFICIAL_ARCHIVE:
@@ -169,12 +200,12 @@ def _how_to_install(settings: Settings, version: str) -> str:
     return pin
 
 
-def _offer_recommended_release(settings: Settings) -> str:
-    """Offer the recommended release as an alternative, if one update can reach it."""
-    if versions.is_older(settings.version, minors.DEFAULT.upgrade_floor or ""):
+def _offer_default_release(settings: Settings) -> str:
+    """Offer the default release as an alternative, if one update can reach it."""
+    if not releases.can_change_to_default(settings.version):
         return ""
     return Coded(
-        "upgrade-to-recommended-release",
+        "upgrade-to-default-release",
         ', or else {etcd_version:"{version}"} without {etcd_archive_sha256}',
         version=releases.default(),
     )

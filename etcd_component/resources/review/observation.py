@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
 
-from etcd_component.model import Cluster, releases
+from etcd_component.model import Cluster
 from etcd_component.observe.clients import patroni, reachability, stored_logins
 from etcd_component.observe.connections import outdated_logins, uploads
 from etcd_component.observe.connections.ssh_banner import silent_ports
@@ -68,11 +68,6 @@ def inspect_adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
             clusters.append(plan.cluster)
             continue
         found = inspect_cluster(plan, stack.configuration.checksums)
-        version = found.cluster.settings.version
-        if version != plan.cluster.settings.version and (
-            advice := releases.vulnerability_warning(version)
-        ):
-            warn(f"{plan.place}: " + advice)
         for warning in dependent_units.warnings(found.waiting.items()):
             warn(warning)
         clusters.append(found.cluster)

@@ -10,7 +10,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors
-from etcd_component.etcd_api.versions import forgets_learner_in_update
+from etcd_component.etcd_api.versions import first_secure, forgets_learner_in_update
 from etcd_component.shared.machine.finding import MachineFinding
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ def learner_objection(name: str, versions: Iterable[str]) -> MachineFinding | No
     if not affected:
         return None
     fixed = (
-        minor.forgets_learner_in_update_before
+        first_secure(minor.name)
         for minor in minors.SUPPORTED.values()
         if forgets_learner_in_update(minor.first_supported)
     )

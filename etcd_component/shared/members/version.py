@@ -9,7 +9,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors
-from etcd_component.etcd_api.versions import is_older, minor_of, numbers
+from etcd_component.etcd_api.versions import first_secure, is_older, minor_of, numbers
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.members import gate
@@ -138,7 +138,7 @@ def skip_objection(begin: str, desired: str) -> MachineFinding | None:
     return MachineFinding(
         Coded("minor-version-skipped", "etcd changes by one minor version at a time"),
         _advise_intermediate_release(
-            f"a {between} release", minors.SUPPORTED[between].tested_release if is_supported else ""
+            f"a {between} release", first_secure(between) if is_supported else ""
         ),
     )
 
@@ -227,7 +227,10 @@ def objection(change: VersionChange) -> MachineFinding | None:
                     desired=desired,
                     floor=floor,
                 ),
-                _advise_intermediate_release(f"such a {change.begin} release"),
+                _advise_intermediate_release(
+                    f"such a {change.begin} release",
+                    max(floor, first_secure(minor_of(floor)), key=numbers),
+                ),
             )
     return None
 

@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.cli.stack import Stack
 from etcd_component.etcd_api import versions
-from etcd_component.model import releases
+from etcd_component.model import InvalidInventory, releases
 from etcd_component.state import backend
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.conftest import PRIVATE_KEY
@@ -56,6 +56,25 @@ def test_members_old_and_new_get_the_running_version(loaded, version):
 def test_cluster_keeps_it_after_a_destroy_that_was_refused_halfway(loaded, deleted):
     previous = after("3.5.33", without=lambda each: each.name.endswith(("-access", *deleted)))
     assert loaded(previous)[0].settings.version == "3.5.33"
+
+
+@pytest.mark.parametrize(
+    ("running", "wanted", "offered"),
+    [
+        (None, "3.5.37", [releases.default()]),
+        ("3.6.16", "3.6.18", [releases.default()]),
+        ("3.7.1", "3.7.99", [releases.default()]),
+        ("3.6.10", "3.6.18", []),
+        ("3.5.33", "3.5.37", []),
+    ],
+)
+def test_for_an_unknown_checksum_only_a_secure_release_within_reach_is_offered(
+    read, context, running, wanted, offered
+):
+    previous = stack_of(after(running) if running else LastUpdate())
+    with pytest.raises(InvalidInventory, match=f"etcd-cluster checksums {wanted}") as refusal:
+        read(inventory(etcd_version=wanted), context=replace(context, previous=previous))
+    assert re.findall(r'or use "(.*)"', str(refusal.value)) == offered
 
 
 def test_inventory_overrides_it(loaded):

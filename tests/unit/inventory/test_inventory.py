@@ -886,7 +886,6 @@ def test_an_inefficient_number_of_voters_gets_a_warning(
     ("vars_", "message"),
     [
         ({"etcd_init": "existing"}, "etcd_init is ignored"),
-        ({"etcd_version": "3.6.13"}, "GHSA-xg4h-6gfc-h4m8"),
         ({"etcd_root_password": "Etcd.Root"}, "Pigsty's published default"),
         ({"etcd_quota": "16GiB"}, "a quota of 16 GiB is more than the 8 GiB"),
         (

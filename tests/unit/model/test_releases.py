@@ -43,42 +43,21 @@ def test_an_unsupported_release_is_refused_with_the_reason(text: str, problem: s
     assert "write a release such as" in refusal.value.fix
 
 
-def test_the_suggested_release_has_the_same_minor_version() -> None:
+@pytest.mark.parametrize("text", ["3.4.45", "3.5.4", "3.5", "3.6", "latest"])
+def test_the_suggested_release_is_the_default(text: str) -> None:
     with pytest.raises(InvalidValue) as refusal:
-        releases.require_supported("3.5.4")
-    assert releases.newest("3.5") in refusal.value.fix  # type: ignore[operator]
+        releases.require_supported(text)
+    assert f'"{releases.default()}"' in refusal.value.fix  # type: ignore[operator]
 
 
-@pytest.mark.parametrize(
-    ("version", "warned"),
-    [
-        ("3.5.32", True),
-        ("3.5.33", False),
-        ("3.6.13", True),
-        ("3.6.14", False),
-        ("3.7.0", True),
-        ("3.7.1", False),
-    ],
-)
-def test_a_vulnerable_release_gets_a_warning(version: str, warned: bool) -> None:
-    assert bool(releases.vulnerability_warning(version)) is warned
-
-
-@pytest.mark.parametrize(
-    ("version", "breaks_patroni", "corrupts"),
-    [
-        ("3.5.27", True, False),
-        ("3.5.28", False, False),
-        ("3.6.4", True, True),
-        ("3.6.5", True, False),
-        ("3.6.8", True, False),
-        ("3.6.9", False, False),
-        ("3.7.0", False, False),
-    ],
-)
-def test_the_advice_to_upgrade_names_what_else_matters(version, breaks_patroni, corrupts) -> None:
-    advice = releases.vulnerability_warning(version)
-    assert ("first update any Patroni" in advice, "corrupt" in advice) == (breaks_patroni, corrupts)
+def test_the_release_to_offer_has_no_security_gap_and_if_possible_a_checksum() -> None:
+    offered = [*map(releases.secure, ("3.5", "3.6", "3.7"))]
+    assert offered == [
+        "3.5.37",
+        "3.6.18",
+        releases.default(),
+    ]
+    assert releases.secure("3.6", {"3.6.17": {}, "3.6.19": {}}) == "3.6.19"
 
 
 def test_a_file_replaces_all_checksums_of_a_release_that_are_at_second_hand() -> None:

@@ -40,7 +40,7 @@ def refusals_of(before: LastUpdate, desired: Cluster) -> list[PlanProblem]:
 
 SKIPPED = (
     "etcd changes by one minor version at a time; set etcd_version to a 3.6 release first, such as"
-    " 3.6.16, and run `pulumi up`; then repeat this edit"
+    " 3.6.18, and run `pulumi up`; then repeat this edit"
 )
 
 
@@ -59,7 +59,8 @@ SKIPPED = (
             "3.6.14",
             (
                 "cannot change etcd 3.5.31 to 3.6.14: etcd-1 runs etcd 3.5.31, but an upgrade to"
-                " 3.6 requires 3.5.32 or later; set etcd_version to such a 3.5 release first"
+                " 3.6 requires 3.5.32 or later; set etcd_version to such a 3.5 release first, such"
+                " as 3.5.37, and run `pulumi up`; then repeat this edit"
             ),
         ),
         ("3.5.32", "3.6.14", ""),

@@ -5,21 +5,20 @@ import pytest
 from etcd_component.advice.clients import STRICTER_LOGINS
 from etcd_component.inventory.running import running_release
 from etcd_component.inventory.running.from_running import describe
-from etcd_component.model import releases
 from etcd_component.shared.adoption.found import Access
 from tests.unit.helpers.program.adoption_site import AFTER_FIRST_MEMBER, address, running, site
 
 __all__ = ["site"]
-NEWEST = releases.newest("3.5")
 
 
 @pytest.mark.parametrize(
     ("versions", "proposed"),
     [
-        (("3.5.11",) * 3, NEWEST),
-        (("3.5.25", "3.5.16", "3.5.25"), NEWEST),
-        (("3.5.16", "3.5.26", "3.5.16"), "3.5.26"),
-        (("3.6.14", "3.6.12", "3.6.13"), "3.6.14"),
+        (("3.5.11",) * 3, "3.5.37"),
+        (("3.5.25", "3.5.16", "3.5.25"), "3.5.37"),
+        (("3.5.16", "3.5.26", "3.5.16"), "3.5.37"),
+        (("3.6.14", "3.6.12", "3.6.13"), "3.6.18"),
+        (("3.6.19", "3.6.12", "3.6.13"), "3.6.19"),
     ],
 )
 def test_an_upgrade_must_be_named_and_the_proposed_one_is_accepted(site, versions, proposed):
@@ -32,7 +31,9 @@ def test_an_upgrade_must_be_named_and_the_proposed_one_is_accepted(site, version
         refusal = site.refusal(etcd_version=wrong)
         assert refusal.count("set etcd_version") == 1
         assert f'set etcd_version: "{proposed}"' in refusal
-    site.review(etcd_version=proposed)
+        assert f"`etcd-cluster checksums {proposed}`" in refusal
+    assert f"`etcd-cluster checksums {proposed}`" in running_release.upgrade_note(members.values())
+    site.review(etcd_version=proposed, etcd_archive_sha256="a" * 64)
     assert upgrade in "".join(site.printed)
 
 

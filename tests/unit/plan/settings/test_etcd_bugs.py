@@ -5,6 +5,7 @@ from unittest import mock
 
 import pytest
 
+from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import steps
 from etcd_component.inventory.running import running_release
 from etcd_component.model import releases
@@ -17,6 +18,7 @@ from tests.unit.helpers.program.adoption_site import running, site
 __all__ = ["site"]
 READS, LISTS = Code("bug-reads-beyond-permission"), Code("bug-member-list-for-root-only")
 STATUS, LOCKED_OUT = Code("bug-status-for-root-only"), Code("release-locks-out-patroni")
+NESTED, WATCHES = Code("bug-nested-transactions"), Code("bug-leaks-watch-events")
 CREATED = {"etcd_adopt": None}
 
 
@@ -59,7 +61,7 @@ def test_the_advised_lines_end_the_warning(site, last, fixed):
     assert f"`etcd-cluster checksums {fixed}`" in found.remedy
     assert advised(found) == [fixed]
     assert warnings(site, fixed, etcd_archive_sha256="b" * 64, **client()) == []
-    alternatives = advised(found, "upgrade-to-recommended-release")
+    alternatives = advised(found, "upgrade-to-default-release")
     assert alternatives == ([] if last.startswith("3.5") else [releases.default()])
     for version in alternatives:
         assert warnings(site, version, **client()) == []
@@ -97,13 +99,14 @@ def test_an_adoption_is_judged_by_what_runs(site):
     site.run_on_all(version="3.5.27")
     (found,) = warnings(site, None)
     assert found == Code("release-has-bugs", version="3.5.27")
-    assert found == Code(
-        "bug-reads-beyond-permission", users="any undeclared user with limited rights"
-    )
+    assert found == NESTED
     assert advised(found) == ["3.5.37"]
     assert re.search("after the adoption.* any Patroni", found.remedy)
     site.run_on_all(version="3.5.27", access=Access(enabled=False))
     assert warnings(site, None) == []
+    site.run_on_all(version="3.5.33")
+    (found,) = warnings(site, None)
+    assert "which concerns any undeclared user with limited rights" in found.text
 
 
 def test_programs_that_may_ask_for_the_status_get_a_warning(site):
@@ -111,6 +114,42 @@ def test_programs_that_may_ask_for_the_status_get_a_warning(site):
     warned = [each for each in tried if STATUS in warnings(site, each, **client("generic"))]
     assert warned == ["3.5.28", "3.5.31", "3.6.0", "3.6.11"]
     assert STATUS not in warnings(site, "3.6.11", **client())
+
+
+@pytest.mark.parametrize(
+    ("version", "worst", "fixed"),
+    [
+        ("3.5.27", NESTED, "3.5.37"),
+        ("3.5.28", READS, "3.5.37"),
+        ("3.6.8", NESTED, "3.6.18"),
+        ("3.6.10", READS, "3.6.18"),
+        ("3.6.13", READS, "3.6.18"),
+        ("3.7.0", WATCHES, releases.default()),
+    ],
+)
+@pytest.mark.parametrize("variables", [CREATED, client("generic")], ids=["root alone", "a user"])
+def test_one_warning_names_the_worst_gap_and_a_release_without_any(
+    site, version, worst, fixed, variables
+):
+    sha256 = {"etcd_archive_sha256": "a" * 64}
+    (found,) = warnings(site, version, **variables, **sha256)
+    assert [gap for gap in (NESTED, READS, WATCHES) if found == gap] == [worst]
+    assert "".join(site.printed).count(f"etcd {version} l") == 1
+    assert advised(found) == [fixed]
+    assert ("etcd-cluster checksums" in found.remedy) == (fixed != releases.default())
+    assert warnings(site, fixed, **variables, **sha256) == []
+
+
+def test_the_words_for_a_release_whose_passwords_protect_nothing(site):
+    (found,) = warnings(site, "3.6.4", **CREATED)
+    assert found.text == (
+        "etcd 3.6.4 lets anybody with a certificate of the cluster read and write all keys, even"
+        " without a password (CVE-2026-33343). It also can corrupt its data in `etcdctl defrag`"
+    )
+    assert "first update any Patroni" in found.remedy
+    assert found.rank is Rank.WARNING
+    (found,) = warnings(site, "3.6.9", **CREATED)
+    assert "Patroni" not in str(found)
 
 
 def test_the_words_of_a_warning_of_several_bugs(site):
@@ -130,7 +169,8 @@ def test_a_change_to_a_release_that_locks_patroni_out_is_refused(site, before, a
         site.up(etcd_version=before, **client())
     refusal = site.refusal(etcd_version=after, **client())
     assert refusal == Code("release-locks-out-patroni", version=after, users="app")
-    assert LISTS not in warnings(site, advised_version(refusal), **client())
+    assert f"`etcd-cluster checksums {advised_version(refusal)}`" in refusal
+    assert warnings(site, advised_version(refusal), etcd_archive_sha256="a" * 64, **client()) == []
     assert LISTS in warnings(site, after, **client("generic"))
 
 
@@ -163,6 +203,6 @@ def test_an_adoption_keeps_such_a_release_but_does_not_upgrade_to_it(site):
     site.run_on_all(version="3.6.8")
     refusal = site.refusal(etcd_version="3.6.9")
     assert refusal == Code("release-locks-out-patroni", users="the users that Pigsty creates")
-    assert LISTS not in warnings(site, advised_version(refusal))
+    assert warnings(site, advised_version(refusal), etcd_archive_sha256="a" * 64) == []
     mixed = [running(1, version=each) for each in ("3.6.8", "3.6.9")]
     assert running_release.propose(mixed) == advised_version(refusal)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.etcd_api.versions import is_older, minor_of
+from etcd_component.etcd_api.versions import first_secure, is_older, minor_of
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.finding import format_sentences
 from etcd_component.shared.members.version import (
@@ -259,7 +259,8 @@ def test_upgrade_requires_a_minimum_patch_release(desired: str, floor: str) -> N
         objection(change(floor, version, surveyed(1, floor), surveyed(2, below)))
     ) == Code("below-upgrade-floor").worded(
         f"etcd-2 runs etcd {below}, but an upgrade to {desired} requires {floor} or later. Set"
-        f" etcd_version to such a {minor} release first"
+        f" etcd_version to such a {minor} release first, such as {first_secure(minor)}, and run"
+        " `pulumi up`; then repeat this edit"
     )
 
 
