@@ -446,6 +446,8 @@ def test_an_invalid_private_key_is_reported_without_its_text() -> None:
 
 
 def test_the_key_of_an_ssh_agent_is_used(tmp_path: Path) -> None:
+    import asyncssh
+
     async def test() -> None:
         async with plugin_and_host() as (plugin, node):
             path = str(tmp_path / "agent")
@@ -453,6 +455,13 @@ def test_the_key_of_an_ssh_agent_is_used(tmp_path: Path) -> None:
                 connection = node.connection(privateKey=None, agentSocketPath=path)
                 outputs = await create(plugin, {"connection": connection, "create": "echo in"})
                 assert outputs["stdout"] == "in"
+                # The official plugin does not fall back on the agent after a refused key.
+                strange = asyncssh.generate_private_key("ssh-ed25519").export_private_key().decode()
+                connection |= {"privateKey": strange, "dialErrorLimit": 0}
+                _, text = await failure(
+                    create(plugin, {"connection": connection, "create": "true"})
+                )
+                assert "unable to authenticate" in text
             gone = str(tmp_path / "gone")
             connection = node.connection(agentSocketPath=gone)
             _, text = await failure(create(plugin, {"connection": connection, "create": "true"}))

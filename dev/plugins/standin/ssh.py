@@ -450,7 +450,8 @@ class _Login:
         end = self._endpoint
         where: dict[str, Any] = {"sock": link} if link else {"tunnel": tunnel}
         async with _agent_keys(self._agent) as agent_keys:
-            client = _client_class()(end.password, [*self._keys, *agent_keys])
+            # Go's client tries each method once, so a refused key is not followed by the agent's.
+            client = _client_class()(end.password, [*(self._keys or agent_keys)])
             try:
                 return await asyncssh.connect(
                     end.host,
