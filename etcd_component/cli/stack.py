@@ -156,7 +156,7 @@ class Stack:
         """
         declared = load(self._get, os.environ, previous=self.previous, offline=True)
         diagnostics = Diagnostics()
-        settings = parse_settings(self._get, os.environ, diagnostics)
+        settings = parse_settings(self._get, os.environ, diagnostics, previous=self.previous)
         diagnostics.raise_errors()
         nodes = [node.login for node in declared.nodes.values()]
         servers = (each.login for each in declared.servers if not each.login.obstacle)

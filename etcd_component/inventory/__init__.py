@@ -225,9 +225,13 @@ def build(
     settings: StackSettings, groups: Iterable[Group], diagnostics: Diagnostics
 ) -> tuple[list[ClusterBuilder], MonitorBuilder | None]:
     """Build the clusters and the monitor, with the SSH login of each machine."""
-    clusters = [build_cluster(group, settings.context, diagnostics) for group in groups]
-    look_up_logins(clusters, settings.context, diagnostics)
-    servers.add_to_clients(clusters, settings.context, diagnostics)
+    context = settings.context
+    if settings.inventory_file:
+        logins = replace(context.login_settings, names_machine_keys=False)
+        context = replace(context, login_settings=logins)
+    clusters = [build_cluster(group, context, diagnostics) for group in groups]
+    look_up_logins(clusters, context, diagnostics)
+    servers.add_to_clients(clusters, context, diagnostics)
     monitor = None
     if settings.monitor:
         monitor = build_monitor(settings.monitor, settings.context, diagnostics)

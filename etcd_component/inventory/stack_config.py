@@ -488,9 +488,14 @@ def parse_settings(
         defaults["etcd_archive_url"] = valid["archiveUrl"]
     file = settings.get("inventoryFile")
     base = file.parent if file else directory
+    login_settings = replace(
+        login_settings,
+        init_command=init_project.command(Path.cwd(), stack),
+        stored_keys=context.get("previous", UNAVAILABLE).private_keys,
+    )
     return StackSettings(
         context=BuildContext(
-            replace(login_settings, init_command=init_project.command(Path.cwd(), stack)),
+            login_settings,
             checksums,
             defaults,
             base,

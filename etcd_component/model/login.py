@@ -5,7 +5,7 @@ a client are the machines that run a program that uses etcd, such as Patroni.
 """
 
 import shlex
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Final
 
@@ -101,6 +101,8 @@ class Login:
     If so, a step may keep the login that the state has recorded, instead of changing with each
     person. False if the program passes the key or the bastion as an argument, and with OpenSSH.
     """
+    unnamed_key: str = field(default="", compare=False)
+    """The file of `private_key` if the key must stay out of the state; see `unnamed_keys`."""
     alternatives: "tuple[Login, ...]" = field(default=(), compare=False)
     """The same login with other private keys, to try in turn until the machine accepts a key."""
     known_in: tuple[str, ...] = field(default=(), compare=False)
@@ -139,6 +141,16 @@ class Login:
         port = ["-p", str(self.port)] if self.port else []
         hop = shlex.join([*port, f"{self.user}@{self.host}" if self.user else self.host])
         return f'ProxyCommand=ssh -W "[%h]:%p" {hop.replace("%", "%%")}'
+
+    def with_key_of(self, other: "Login") -> "Login":
+        """Return a copy that offers the private key of another login, or the agent's keys."""
+        return replace(
+            self,
+            private_key=other.private_key,
+            private_key_passphrase=other.private_key_passphrase,
+            agent=other.agent,
+            unnamed_key=other.unnamed_key,
+        )
 
     def as_known(self, name: str) -> tuple[KnownMachine, ...]:
         """Return the login's machine under this name; an empty tuple if it has no host key."""

@@ -11,6 +11,7 @@ from typing import Final
 from etcd_component.advice import node_output
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import flatten
+from etcd_component.model import unnamed_keys
 from etcd_component.model.decoding import from_json
 from etcd_component.model.delivery import Delivery
 from etcd_component.model.login import Login, Transport
@@ -19,7 +20,15 @@ from etcd_component.model.node import Node
 OUTPUT: Final = "deliveries"
 """The name of the secret output that holds this JSON, on a cluster's component `Servers`."""
 _LEFT_OUT: Final = frozenset(
-    {"alternatives", "known_in", "known_as", "known_machines", "resource_ids", "sudo_attempt"}
+    {
+        "alternatives",
+        "known_in",
+        "known_as",
+        "known_machines",
+        "resource_ids",
+        "sudo_attempt",
+        "unnamed_key",
+    }
 )
 """The fields that are not stored, as they apply only to one run or to the user's machine."""
 _ONLY_OF_OPENSSH: Final = frozenset({"transport", "key_file", "principal"})
@@ -34,7 +43,13 @@ With OpenSSH, such a path may be on one person's machine, so it is kept out of t
 
 
 def encode(deliveries: Mapping[str, Delivery], terms: Terms = Terms.INVENTORY) -> str:
-    """Encode the deliveries of a cluster, keyed by client, as JSON."""
+    """Encode the deliveries of a cluster, keyed by client, as JSON.
+
+    Raises ReportedError if a login has a private key that must stay out of the state.
+    """
+    unnamed_keys.require_none(
+        server.login for each in deliveries.values() for server in each.servers
+    )
 
     def recorded(server: Node) -> Node:
         obstacle = tuple(flatten(each, terms) for each in server.login.obstacle)

@@ -14,7 +14,7 @@ from enum import Enum, auto
 from pathlib import PurePosixPath
 from typing import Any, Final
 
-from etcd_component.model import resource_names, resource_types
+from etcd_component.model import resource_names, resource_types, unnamed_keys
 from etcd_component.model.login import DIAL_ATTEMPTS, DIAL_SECONDS, KnownMachine, Transport
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import receive, with_sudo
@@ -289,7 +289,11 @@ def _login(connection: Mapping[str, Any], *, sudo: bool) -> Login:
 
 
 def _connection(before: Mapping[str, Any], login: Login) -> dict[str, Any]:
-    """Return the `connection` of a Command, as the provider writes it."""
+    """Return the `connection` of a Command, as the provider writes it.
+
+    Raises ReportedError if the login has a private key that must stay out of the state.
+    """
+    unnamed_keys.require_none([replace(login, obstacle=())])
     values = {
         "host": login.host,
         "port": login.port,

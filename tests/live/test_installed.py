@@ -121,7 +121,8 @@ def test_the_wheel_has_every_command_for_a_program_that_exports_nothing(user, no
     assert "etcd-1-member" in user("etcd-cluster preview --diff")
     program = user.directory / "__main__.py"
     # Only the built-in transport has logins for `relogin` to replace.
-    start = program.read_text().partition("cluster = ")[0].replace('"openssh"', '"builtin"')
+    builtin = '"builtin", private_key_file="~/.ssh/id_ed25519"'
+    start = program.read_text().partition("cluster = ")[0].replace('"openssh"', builtin)
     program.write_text(start + OWN_PROGRAM)
     user(UP)
     assert "login of 0 " not in user("etcd-cluster relogin --ssh-user admin")

@@ -64,7 +64,8 @@ def test_a_stack_of_0_7_needs_one_relogin(nodes, project, person, connect, tmp_p
 
 def test_a_stack_with_the_builtin_transport_is_switched(nodes, project, person):
     both = FIRST, FIRST + 1
-    stack = stack_of(project, person, {"sshTransport": "builtin"} | inventory(nodes, 2))
+    login = {"sshTransport": "builtin", "sshPrivateKeyFile": "~/.ssh/lab"}
+    stack = stack_of(project, person, login | inventory(nodes, 2))
     stack.up()
     members = processes(nodes, 2)
     for number in both:

@@ -18,12 +18,13 @@ from tests.live.conftest import inventory
 from tests.live.hosts import NAMES, NODES
 from tests.live.person import person
 from tests.live.runs import assert_refused, up, words
+from tests.live.ssh_agent import agent_with
 
 __all__ = ["person"]
 
 pytestmark = pytest.mark.feature("openssh")
 
-AS_ADMIN = {"sshUser": "admin"}
+AS_ADMIN = {"sshUser": "admin", "sshPrivateKeyFile": "~/.ssh/lab"}
 NOT_CONVERTED = "etcd-cluster switch-transport"
 PROGRAM = """
 import json, os, pulumi
@@ -114,10 +115,16 @@ def test_a_cluster_switches_there_and_back_under_a_writing_client(
         earlier = eventually("the journal shows the preview's agents", lambda: agent_runs(lab))
         declare(three, "builtin")
         assert_refused(up(three), NOT_CONVERTED)
-        switch(three, "builtin")
-        assert agent_runs(lab) == earlier
-        assert has_key(lab, decrypted(three))
-        assert_unchanged(three.up())
+        refused = three.attempt("switch-transport")
+        assert refused.status != 0
+        assert f"`ssh-add {person['HOME']}/.ssh/lab`" in words(refused)
+        with agent_with(lab.private_key) as socket:
+            three.environment["SSH_AUTH_SOCK"] = socket
+            switch(three, "builtin")
+            assert agent_runs(lab) == earlier
+            assert not has_key(lab, decrypted(three))
+            assert_unchanged(three.up())
+        del three.environment["SSH_AUTH_SOCK"]
 
     assert processes(lab, 3) == members
     assert writer.lost() == []
@@ -128,7 +135,7 @@ def test_a_cluster_switches_there_and_back_under_a_writing_client(
 def test_behind_a_bastion_the_claim_runs_again_after_each_switch(nodes, project, person, tmp_path):
     with behind_proxies(nodes, tmp_path / "proxied", accepts_lab_key=True):
         bastion = nodes.naming.address(OUTER)
-        login = AS_ADMIN | {"sshBastion": f"admin@{bastion}", "sshPrivateKeyFile": "~/.ssh/lab"}
+        login = AS_ADMIN | {"sshBastion": f"admin@{bastion}"}
         (tmp_path / ".ssh/config").unlink()
         stack = project.stack(login | inventory(nodes, 1))
         stack.environment |= person

@@ -15,11 +15,11 @@ import pulumi
 from pulumi_command import local, remote
 
 from etcd_component.inventory.arguments.assumptions import PLACEHOLDER
-from etcd_component.model import resource_names, resource_types
+from etcd_component.model import resource_names, resource_types, unnamed_keys
 from etcd_component.model.login import DIAL_ATTEMPTS, DIAL_SECONDS, Transport
 from etcd_component.remote_agent.command_line import receive
 from etcd_component.resources import sdk
-from etcd_component.resources.engine import local_files, placeholders
+from etcd_component.resources.engine import local_files, placeholders, run
 from etcd_component.resources.messages import display
 from etcd_component.ssh import Login, launcher, launcher_stub
 from etcd_component.state import formats
@@ -58,6 +58,14 @@ class Route:
 
     None unless the recorded script differs from the script of this release.
     """
+
+
+@dataclass(slots=True)
+class KeyPolicy:
+    """Which private keys the steps of a run may store, besides those of `model.unnamed_keys`."""
+
+    admits_unnamed: bool = False
+    """Whether a review has found a recovery, which must not wait for an SSH agent."""
 
 
 def record_format(parent: pulumi.Resource, name: str, transport: Transport) -> FormatRecord | None:
@@ -137,7 +145,7 @@ def frozen_upload(name: str, login: Login, opts: pulumi.ResourceOptions) -> pulu
         return _register_local_command(name, program, opts)
     return remote.CopyToRemote(
         name,
-        connection=_connection(login),
+        connection=_connection(unnamed_keys.omit(login)),
         source=pulumi.StringAsset(""),
         remote_path="",
         opts=opts,
@@ -199,15 +207,30 @@ def _with_placeholders(login: Login) -> Login:
 
 def _from_login(route: Route, part: Callable[[Login], Any]) -> Any:
     """Return `part` of the login that the step uses: the recorded one, or the current one."""
-    current = part(route.login)
     if route.kept is None:
-        return current
+        return part(route.login)
     keeps, recorded = route.kept
     return keeps.apply(lambda is_kept: part(recorded if is_kept else route.login))
 
 
 def _route_connection(route: Route) -> Any:
-    return placeholders.mask_derived(route.login.host, _from_login(route, _connection))
+    connection = _from_login(route, lambda login: _connection(_storable(login)))
+    return placeholders.mask_derived(route.login.host, connection)
+
+
+def _storable(login: Login) -> Login:
+    """Return the login that a step may store. Raises RunError if it needs an unnamed key.
+
+    The review refuses such a login earlier, but a program may register a model without a review.
+    """
+    for key in unnamed_keys.find([login]):
+        current = run.current()
+        line = current.invoked.line
+        if line.command and not line.is_update:
+            return unnamed_keys.omit(login)  # A destroy or a refresh uses the recorded logins.
+        if not current.state(KeyPolicy).admits_unnamed:
+            raise display.run_error(key.refusal())
+    return login
 
 
 def _connection(login: Login) -> remote.ConnectionArgs:

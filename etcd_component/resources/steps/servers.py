@@ -12,6 +12,7 @@ from typing import TypeAlias
 
 import pulumi
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory.checks import delivery_clashes
 from etcd_component.model import (
     Cluster,
@@ -20,6 +21,7 @@ from etcd_component.model import (
     resource_names,
     resource_types,
     stored_servers,
+    unnamed_keys,
 )
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
@@ -139,4 +141,33 @@ class Servers:
             name: each.assuming(self._recorded.get(name)) for name, each in deliveries.items()
         }
         lasting = record if self._connects or sdk.is_mocked() else self._recorded
-        return pulumi.Output.secret(stored_servers.encode(lasting, self._cluster.terms))
+        storable = self._without_unnamed_keys(lasting)
+        return pulumi.Output.secret(stored_servers.encode(storable, self._cluster.terms))
+
+    def _without_unnamed_keys(self, deliveries: Mapping[str, Delivery]) -> dict[str, Delivery]:
+        """Replace each key that must stay out of the state by the recorded key or the agent.
+
+        The review refuses such a key, except in a recovery and for servers that it cannot know yet.
+        The update is under way by now, so those servers still get their files.
+        """
+        servers = [server for each in deliveries.values() for server in each.servers]
+        for key in unnamed_keys.find(server.login for server in servers):
+            display.warn(
+                Text(
+                    "the state does not get your private SSH key {file}, so"
+                    " {etcd-cluster:status} may not reach the servers of clients. Fix: {fix}",
+                    file=key.file,
+                    fix=key.remedy(),
+                )
+            )
+        recorded = {
+            server.address: server.login
+            for each in self._recorded.values()
+            for server in each.servers
+        }
+
+        def storable(server: Node) -> Node:
+            login = unnamed_keys.omit(server.login, recorded.get(server.address))
+            return replace(server, login=login)
+
+        return {name: each.with_each_server(storable) for name, each in deliveries.items()}

@@ -60,10 +60,7 @@ def _reuse_known_keys(login: Login, known: Login | None) -> Login | None:
     if accepted is None or (login.bastion and not bastion):
         return None
     found = replace(
-        login,
-        private_key=accepted.private_key,
-        private_key_passphrase=accepted.private_key_passphrase,
-        agent=accepted.agent,
+        login.with_key_of(accepted),
         alternatives=tuple(each for each in keys if each is not accepted),
         host_key=login.host_key or (known.host_key if login.first_use else None),
         principal=login.principal if login.host_key else known.principal,

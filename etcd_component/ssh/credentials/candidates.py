@@ -51,6 +51,7 @@ class Candidates:
                 private_key=key.text,
                 private_key_passphrase=key.passphrase,
                 agent=key.text is None,
+                unnamed_key=key.name if key.is_unnamed else "",
                 host_key=host_key,
             )
             for key in self.keys

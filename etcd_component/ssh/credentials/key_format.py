@@ -38,6 +38,11 @@ def fingerprint_of_private(text: str) -> str | None:
     return _digest(header[1]) if header else None
 
 
+def identify(text: str) -> str:
+    """Return a value that is equal for two texts of one private key, however they are wrapped."""
+    return fingerprint_of_private(text) or _digest("".join(text.split()).encode())
+
+
 def is_encrypted(text: str) -> bool:
     """Return whether a private key has a passphrase.
 

@@ -2,7 +2,7 @@
 
 import re
 import shlex
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -43,6 +43,8 @@ class Key:
 
     It is set only if the key may not work for a known reason, which a trial login then checks.
     """
+    is_unnamed: bool = False
+    """Whether the key must stay out of the state; see `model.unnamed_keys`."""
 
 
 def named_keys(
@@ -77,6 +79,25 @@ def named_keys(
     )
 
 
+def restrict_unnamed(
+    found: Iterable[Key], storable: Container[str], agent_socket: str | None
+) -> list[Key]:
+    """Return the keys to try in place of key files that no setting names.
+
+    `storable` has the `key_format.identify` of each key that the state may hold anyway. Any other
+    key is replaced by the agent if that holds it, and otherwise is marked and tried last.
+    """
+    keys: dict[str | None, Key] = {}
+    for key in found:
+        usable = key
+        if key.text and key_format.identify(key.text) not in storable:
+            in_agent = _find_in_agent(key.text, Path(key.name), agent_socket)
+            usable = in_agent or replace(key, is_unnamed=True)
+        if usable.text not in keys or usable.if_refused:
+            keys[usable.text] = usable
+    return sorted(keys.values(), key=lambda key: key.is_unnamed)
+
+
 def _find_in_agent(text: str, file: Path | None, agent_socket: str | None) -> Key | None:
     """Return a `Key` for the agent; None if the agent is known to lack this private key."""
     held = identities.agent_keys(agent_socket) if agent_socket else ()
@@ -92,7 +113,7 @@ def _find_in_agent(text: str, file: Path | None, agent_socket: str | None) -> Ke
     # The agent holds the key, but sshd's limit of tries ends before its position. Advise OpenSSH,
     # which can offer that key first.
     if wanted:
-        return Key(if_refused=USE_OPENSSH)
+        return Key(name=f"the agent's first {_MAX_AUTH_TRIES} keys", if_refused=USE_OPENSSH)
     fix = _unlock_advice(file, agent_socket)
     if len(held) >= _MAX_AUTH_TRIES:
         fix = "sshd tries only the agent's first keys, so empty it with `ssh-add -D`; then " + fix
@@ -121,10 +142,10 @@ def default_keys(
     with collect_findings(findings):
         agent = _select_agent(host_config, agent_socket)
     agent_keys = identities.agent_keys(agent) if agent else ()
-    other_files = [
-        file for file in files if not agent_keys or identities.fingerprint(file) not in agent_keys
-    ]
-    agent_has_file = len(other_files) < len(files)
+    fingerprints = {file: identities.fingerprint(file) for file in files if agent_keys}
+    agent_has_file = any(each in agent_keys for each in fingerprints.values())
+    tried = agent_keys[:_MAX_AUTH_TRIES]
+    other_files = [file for file in files if fingerprints.get(file) not in tried]
     uses_agent = agent_keys and (agent_has_file or not host_config.identities_only)
     keys = []
     for file in filter(paths.exists, other_files):

@@ -47,14 +47,7 @@ def _find_accepted_key(login: Login) -> Login | None:
     because sshd may block a client after failed logins.
     """
     logins = [
-        replace(
-            login,
-            private_key=each.private_key,
-            private_key_passphrase=each.private_key_passphrase,
-            agent=each.agent,
-            alternatives=(),
-        )
-        for each in (login, *login.alternatives)
+        replace(login.with_key_of(each), alternatives=()) for each in (login, *login.alternatives)
     ]
     try:
         with client.open_temporary(login) as ssh_client:

@@ -14,8 +14,9 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from etcd_component.advice.text import Text
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model.login import Login, Transport
-from etcd_component.ssh.credentials import keys
+from etcd_component.ssh.credentials import key_format, keys
 from etcd_component.ssh.credentials.candidates import Candidates
 from etcd_component.ssh.credentials.keys import Key
 from etcd_component.ssh.errors import USE_OPENSSH, LoginError, collect_findings
@@ -82,6 +83,13 @@ class LoginSettings:
     """The `init` command line that errors advise for trusting an unknown host key; may be empty."""
     transport: Transport = Transport.BUILTIN
     """The SSH client. With OPENSSH, keys are only named by their paths, and never given as text."""
+    stored_keys: frozenset[str] = field(default=frozenset(), repr=False)
+    """The private keys that the state has already, which it may therefore get again."""
+    names_machine_keys: bool = True
+    """Whether the `private_key_file` of a machine may go into the state.
+
+    False if it comes from an Ansible file, whose author did not choose it for this stack.
+    """
 
     @property
     def uses_openssh(self) -> bool:
@@ -125,7 +133,9 @@ class LoginSettings:
         expected: _Expected = None, ()
         with collect_findings(findings):
             file = None if private_key else private_key_file or self.private_key_file
-            private_keys = self._keys(host_config, file, private_key or self.private_key)
+            is_named = self.names_machine_keys or not private_key_file
+            text = private_key or self.private_key
+            private_keys = self._keys(host_config, file, text, is_named=is_named)
         with collect_findings(findings):
             bastion_config = self._bastion_config(host_config)
             with collect_findings(findings):
@@ -294,22 +304,39 @@ class LoginSettings:
         expected = self._host_key(self.bastion_host_key, bastion, None, history)
         return self._candidates(bastion, private_keys, expected, history)
 
-    def _keys(self, host_config: HostConfig, file: Path | None, text: str | None) -> list[Key]:
+    def _keys(
+        self, host_config: HostConfig, file: Path | None, text: str | None, *, is_named: bool = True
+    ) -> list[Key]:
         """Return the configured key, or else the keys that `ssh` would try."""
-        if source := file or text:
-            named = partial(
-                keys.named_keys, source, host_config, self.agent_socket, self.passphrase
-            )
-            shared = source, host_config.certificate_files, host_config.identity_agent
-            return self._look_up_once(shared, named) if self.agent_socket else named()
-        look_up = partial(
-            keys.default_keys, host_config, self.agent_socket, self.home, self.passphrase
-        )
+        source, agent = file or text, self.agent_socket
+
+        def look_up() -> list[Key]:
+            if source:
+                found = keys.named_keys(source, host_config, agent, self.passphrase)
+            else:
+                found = keys.default_keys(host_config, agent, self.home, self.passphrase)
+            if source and is_named:
+                return found
+            return keys.restrict_unnamed(found, self._storable_keys(), agent)
+
         # With an SSH agent the lookup runs several programs, so do it once for all hosts that have
         # the same configuration.
-        if self.agent_socket and not host_config.identity_agent:
+        if agent and source:
+            shared = source, is_named, host_config.certificate_files, host_config.identity_agent
+            return self._look_up_once(shared, look_up)
+        if agent and not host_config.identity_agent:
             return self._look_up_once(replace(host_config, name="", host=""), look_up)
         return look_up()
+
+    def _storable_keys(self) -> set[str]:
+        """Return the `key_format.identify` of each key that the state has or a setting names."""
+        texts = [*self.stored_keys, self.private_key, self.bastion_private_key]
+        files = self.private_key_file, self.bastion.private_key_file if self.bastion else None
+        for file in filter(None, files):
+            # Only a login that uses the file reports that it is unusable.
+            with ignoring(LoginError):
+                texts.append(keys.read_key(file, None).text)
+        return {key_format.identify(text) for text in texts if text}
 
     def _host_key(
         self,

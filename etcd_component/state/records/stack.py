@@ -93,6 +93,13 @@ class StackRecord:
         """
         return next((login.known_machines for login in self.logins), ())
 
+    @property
+    def private_keys(self) -> frozenset[str]:
+        """The private SSH keys in the logins of steps, of clients' servers and of bastions."""
+        logins = (*self.logins, *(server.login for server in self.servers))
+        hops = (hop for login in logins for hop in (login, login.bastion) if hop)
+        return frozenset(hop.private_key for hop in hops if hop.private_key)
+
     def machine(self, name: str) -> MachineRecord:
         """Return the record of an instance's or a monitor's machine, which is empty if new."""
         return self.instances.get(name) or self.monitor.machine(name)

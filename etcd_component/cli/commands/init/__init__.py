@@ -222,7 +222,7 @@ def _check_nodes(blueprint: Blueprint, fingerprints: Sequence[str]) -> bool:
     trust.establish(settings, nodes, fingerprints, servers)
     clusters = stack.clusters("name its machines with --node")
     logins = (one.node.login for each in clusters for one in each.instances)
-    transport.warn_of_stored_key(logins, is_typed=blueprint.is_typed)
+    transport.require_no_unnamed_key(stack, logins, is_typed=blueprint.is_typed)
     dialog.explain("Checking the machines ...")
     if preflight.run(blueprint.stack, **flags):
         raise ReportedError("not all machines have passed the preflight; the lines above say why")

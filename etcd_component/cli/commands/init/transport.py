@@ -10,13 +10,13 @@ from dataclasses import replace
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
-from etcd_component.cli.prompts import dialog
+from etcd_component.cli.stack import Stack
 from etcd_component.inventory.stack_config import FlagPath, StackSettings, parse_settings
 from etcd_component.inventory.values.network import address
-from etcd_component.model.errors import Diagnostics
+from etcd_component.model import unnamed_keys
+from etcd_component.model.errors import Diagnostics, ReportedError
 from etcd_component.model.login import Transport
 from etcd_component.ssh import Login, LoginError
-from etcd_component.ssh.errors import USE_OPENSSH
 from etcd_component.ssh.sudo import sudo_password
 
 
@@ -64,14 +64,11 @@ def announcement(reason: str, *, is_typed: bool, is_example: bool) -> str:
     return f"The project has {setting}, because {reason}.{more}"
 
 
-def warn_of_stored_key(logins: Iterable[Login], *, is_typed: bool) -> None:
-    """Warn if a project with the built-in transport logs in with a private key."""
-    if any(map(_has_private_key, logins)):
-        dialog.explain(
-            "warning: an update copies your private SSH key into the state, where everyone with"
-            " its passphrase can read it. To keep it out,"
-            f" {render(USE_OPENSSH, _terms(is_typed=is_typed))}."
-        )
+def require_no_unnamed_key(stack: Stack, logins: Iterable[Login], *, is_typed: bool) -> None:
+    """Raise ReportedError if the first update would be refused for a key that it must not store."""
+    # A running cluster may need `init` for a recovery, so leave its refusal to the update.
+    if (keys := unnamed_keys.find(logins)) and not stack.previous.instances:
+        raise ReportedError(render(keys[0].refusal(), _terms(is_typed=is_typed)))
 
 
 def _terms(*, is_typed: bool) -> Terms:

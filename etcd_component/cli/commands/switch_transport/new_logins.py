@@ -101,14 +101,16 @@ class NewLogins:
     def _resolve_builtin_login(self, recorded: Login, *, may_dial: bool) -> Login:
         """Return the login that the built-in transport makes. Raises LoginError."""
         settings = self.settings or LoginSettings(agent_socket=os.environ.get(AGENT_VARIABLE))
-        key = (
-            Path(self.key_file).expanduser() if self.key_file else _existing_file(recorded.key_file)
-        )
+        given = Path(self.key_file).expanduser() if self.key_file else None
+        own = given or _existing_file(recorded.key_file)
+        # With an inventory, the recorded key file may have come from an Ansible file.
+        named = given if self.settings else own
         settings = replace(
             settings,
             check_host_keys=bool(recorded.host_key),
             trust_on_first_use=False,
-            private_key_file=key or settings.private_key_file,
+            private_key_file=named or settings.private_key_file,
+            names_machine_keys=False,
         )
         if hop := recorded.bastion:
             bastion = Bastion(
@@ -120,6 +122,7 @@ class NewLogins:
             port=recorded.port or None,
             user=self.user or recorded.user or None,
             sudo=None if recorded.sudo or recorded.user == DEFAULT_USER else False,
+            private_key_file=None if named else own,
             host_key=_plain_pin(recorded),
             may_dial=may_dial,
         )

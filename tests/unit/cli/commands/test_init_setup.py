@@ -24,6 +24,7 @@ from etcd_component.ssh.connections import probe
 from etcd_component.ssh.credentials import key_format
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
+from etcd_component.state.records.stack import StackRecord
 from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.program.recording import cluster
 
@@ -418,19 +419,21 @@ def written_settings():
 
 
 @pytest.mark.parametrize("holder", ["agent", "node", "bastion"])
-def test_a_written_project_keeps_its_transport_and_warns_of_a_stored_key(
+def test_a_written_project_keeps_its_transport_and_refuses_an_unnamed_key(
     desk, capsys, monkeypatch, request, holder
 ):
     assert desk.init(flags="--files-only") == 0
     key = {holder: request.getfixturevalue("own_key").read_text()}
-    bastion = Login("b.invalid", 22, "me", private_key=key.get("bastion"))
+    found = {holder: {"private_key": key[holder], "unnamed_key": "/my/key"}}
+    bastion = Login("b.invalid", 22, "me", **found.get("bastion", {}))
     instance = mock.Mock()
-    instance.node.login = Login("a.invalid", 22, "me", private_key=key.get("node"), bastion=bastion)
+    instance.node.login = Login("a.invalid", 22, "me", bastion=bastion, **found.get("node", {}))
     monkeypatch.setattr(Stack, "clusters", lambda *_: [mock.Mock(instances=[instance])])
+    monkeypatch.setattr(Stack, "previous", StackRecord())
     desk.preflight.return_value = 1
     desk.init(*UNTIL_KEYS, "y", "y")
-    said = " ".join(capsys.readouterr().out.split())
-    assert ("To keep it out, set etcd:sshTransport: openssh" in said) == (holder != "agent")
+    said = " ".join("".join(capsys.readouterr()).split())
+    assert ("Fix: run `ssh-add /my/key`" in said) == (holder != "agent")
     assert key[holder].split("\n")[2] not in said
     assert "etcd:sshTransport" not in written_settings()
 
