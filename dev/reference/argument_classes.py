@@ -75,6 +75,8 @@ def _type(schema: Mapping[str, Any]) -> str:
             if "const" in each or "secure" not in each.get("properties", ["secure"])
         )
         return " | ".join(map(_type, (first, *kept)))
+    if schema.get("const") is False:
+        return "Literal[False]"
     if "type" not in schema:
         return f"Literal{json.dumps(schema.get('enum') or [schema['const']])}"
     if schema["type"] == "array":

@@ -175,6 +175,8 @@ def _choices(node: ast.expr) -> Iterator[Schema]:
             yield from _choices(right)
         case ast.Subscript(ast.Name("Input"), inner):
             yield from _choices(inner)
+        case ast.Subscript(ast.Name("Literal"), ast.Constant(False)):
+            pass  # Other languages pass the text `false`, so that the type stays a string.
         case ast.Subscript(ast.Name("Literal"), words):
             yield _SCALARS["str"]  # Programs pass variables, and other spellings such as `WARN`.
             yield _enum(words)

@@ -8,6 +8,7 @@ from etcd_component.inventory.schema import access_fields, backup_fields
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import SETTINGS
 from etcd_component.inventory.stack_secrets import path_text
+from etcd_component.inventory.values.age_keys import is_declined
 
 DECLARED: Final = tuple(
     declaration
@@ -52,5 +53,7 @@ def _secret_paths(value: Any, path: str) -> Iterator[str]:
     for name, child in value.items():
         child_path = path_text(path, name)
         if name in _FIELDS and isinstance(child, str | int) and child:
+            if name == "passphrase" and is_declined(child):
+                continue
             yield child_path
         yield from _secret_paths(child, child_path)

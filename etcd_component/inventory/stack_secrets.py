@@ -17,6 +17,7 @@ from etcd_component.inventory.schema import access_fields, backup_fields, parame
 from etcd_component.inventory.schema.declarations import Declaration
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Located
+from etcd_component.inventory.values.age_keys import is_declined
 from etcd_component.model.errors import Diagnostics, InvalidValue, redact_key
 from etcd_component.text.suggestions import hint
 from etcd_component.text.words import join_words
@@ -26,6 +27,7 @@ _Shape = Mapping[str, "_Shape | Declaration"]
 _ANY: Final = "*"
 """The key in `_SHAPE` that matches any name of a user, client or backup destination."""
 _SETTING: Final = "etcd:secrets"
+_PASSPHRASE: Final = ("etcd_backup", "passphrase")
 
 
 def _secrets(declarations: Sequence[Declaration], *more: str) -> dict[str, Declaration]:
@@ -55,7 +57,9 @@ def warn_of_plain_text(groups: Sequence[Group], diagnostics: Diagnostics) -> Non
         # Do not warn of root's password, because Pigsty's own playbooks read it from the same file.
         for name in (_SHAPE.keys() & group.vars.keys()) - {"etcd_root_password"}:
             located = group.vars[name]
-            for path, _ in _plain_secrets(located.value, _SHAPE[name], ()):
+            for path, value in _plain_secrets(located.value, _SHAPE[name], ()):
+                if (name, *path) == _PASSPHRASE and is_declined(value):
+                    continue
                 setting = path_text(_SETTING, _cluster_name(group), name, *path)
                 diagnostics.warn(
                     Text(
@@ -162,8 +166,7 @@ def check_site(
             "it with {pulumi:config set --secret --path '{key}'}",
             key=path_text(_SETTING, *path),
         )
-        backup = cluster.settings.backup
-        if path[1:] == ("etcd_backup", "passphrase") and backup and not backup.encrypted_for:
+        if path[1:] == _PASSPHRASE and _loses_encryption(cluster, site):
             before = cluster.previous.declared.get("backup")
             if cluster.previous.available and (not before or before.get("recipients")):
                 problem = f"{reason}, so backups would not be encrypted"
@@ -178,6 +181,14 @@ def check_site(
                 fix=fix,
             )
         )
+
+
+def _loses_encryption(cluster: ClusterBuilder, site: Located) -> bool:
+    """Return whether backups are unencrypted only because they lack the site file's passphrase."""
+    backup = cluster.settings.backup
+    if not backup or backup.encrypted_for or backup.allows_plain:
+        return False
+    return not is_declined(site.value[cluster.name]["etcd_backup"]["passphrase"])
 
 
 def _has_entry_for(cluster: ClusterBuilder, path: _Path) -> bool:

@@ -61,11 +61,21 @@ class Backup:
         BackupTarget("local", "directory", MappingProxyType({"directory": DIRECTORY})),
     )
     """The destinations of the backups, sorted by name."""
+    allows_plain: bool = False
+    """Whether `passphrase: false` lets backups leave the nodes unencrypted."""
+    has_unfilled_passphrase: bool = False
+    """Whether `key` was derived from the text of an unfilled reference, such as `${NAME}`."""
 
     @property
     def encrypted_for(self) -> tuple[str, ...]:
         """Public keys of age; empty: backups are not encrypted."""
         return (*self.recipients, *((self.key.recipient,) if self.key else ()))
+
+    @property
+    def plain_offsite_targets(self) -> tuple[str, ...]:
+        """The names of the S3 and SFTP targets, if backups are not encrypted."""
+        offsite = (target.name for target in self.targets if target.kind != "directory")
+        return () if self.encrypted_for else tuple(offsite)
 
     @property
     def has_directory(self) -> bool:

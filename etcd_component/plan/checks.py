@@ -14,7 +14,13 @@ from itertools import takewhile
 from typing import Final
 
 from etcd_component.plan import conflicts
-from etcd_component.plan.access import cert_logins, former_files, generations, root_password
+from etcd_component.plan.access import (
+    cert_logins,
+    former_files,
+    generations,
+    root_password,
+    unfilled_secrets,
+)
 from etcd_component.plan.adoption import adopted_settings, adoption_refusals
 from etcd_component.plan.delivery import early_edits, lockouts, reachability_problems
 from etcd_component.plan.destroy import erased_members
@@ -39,7 +45,13 @@ from etcd_component.plan.patroni import demotions, known_members, rule
 from etcd_component.plan.pki import ca_rotation, cipher_suites, revocations, wrong_clock
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.restore import fence_warnings, restore_refusals
-from etcd_component.plan.settings import etcd_bugs, preferred_leaders, versions, zones
+from etcd_component.plan.settings import (
+    etcd_bugs,
+    plain_backups,
+    preferred_leaders,
+    versions,
+    zones,
+)
 from etcd_component.plan.types import ClusterPlan, StackPlan
 
 Check = Callable[[StackPlan], Iterable[PlanProblem]]
@@ -167,6 +179,8 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         demotions.refuse_certain,
         demotions.refuse_deletion_in_use,
         early_edits.refusals,
+        plain_backups.refuse_omission,
+        unfilled_secrets.refuse_new,
     ],
     CheckStage.MACHINES: [readiness.refuse_unusable],
     CheckStage.ABSENT: [unreachable.refuse_without_spare_voter],

@@ -21,6 +21,7 @@ from etcd_component.plan.delivery import tokens
 from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import logins
+from etcd_component.plan.pki.types import Reissue
 from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -63,6 +64,21 @@ def is_recovery(stack: StackPlan, plan: ClusterPlan) -> bool:
     """Return whether the update recovers the cluster, and has no ordinary step beside that."""
     steps = classify(stack, plan)
     return steps.has_recovery and not steps.has_ordinary
+
+
+def is_possible(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether `classify` may find a recovery once everything has been observed.
+
+    This is for a refusal that comes before those observations, and also in a preview that has none.
+    """
+    if plan.may_recover or plan.previous.under_way:
+        return True
+    issued = (plan.pki.certificates.admin, *plan.pki.certificates.members.values())
+    if any(certificate.reissue is Reissue.EXPIRY for certificate in issued):
+        return True
+    if (seen := stack.observed.patroni.get(plan.cluster.name)) is None:
+        return bool(plan.leaving or plan.access.root.changes or replaced_members(stack))
+    return bool(not_serving(stack, plan) or _restores_login(plan, seen))
 
 
 def classify(stack: StackPlan, plan: ClusterPlan) -> ClassifiedSteps:

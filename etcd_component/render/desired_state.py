@@ -13,6 +13,8 @@ from etcd_component.shared.protocol.result import digest
 
 SCHEMA = 1
 """Version of all documents in the state; increase it when a name or a meaning changes."""
+_OF_PASSPHRASE = frozenset({"key", "allows_plain", "has_unfilled_passphrase"})
+"""The fields of `Backup` that are not stored. Their only effect on nodes is in `recipients`."""
 
 
 def cluster_document(cluster: Cluster) -> dict[str, Any]:
@@ -55,8 +57,7 @@ def passwords_digest(cluster: Cluster) -> str:
 
 
 def _backup(backup: Backup) -> dict[str, Any]:
-    values = {
-        field.name: getattr(backup, field.name) for field in fields(backup) if field.name != "key"
-    }
+    names = (field.name for field in fields(backup) if field.name not in _OF_PASSPHRASE)
+    values = {name: getattr(backup, name) for name in names}
     targets = {target.name: {"kind": target.kind, **target.options} for target in backup.targets}
     return values | {"recipients": list(backup.encrypted_for), "targets": targets}

@@ -15,7 +15,7 @@ from dev.driver.release import with_release
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.releases import DEFAULT, PREVIOUS
-from dev.nodes.inspection import FIRST, shell
+from dev.nodes.inspection import FIRST, processes, shell
 from dev.s3_server import S3Server, versitygw_program
 from tests.live import checks
 from tests.live.conftest import Connect, inventory
@@ -96,6 +96,45 @@ def test_offsite_backups_are_encrypted_verified_and_restorable(
     new_stack.up()
     assert keys(connect(new_stack)) == ["/before"]
     connect(new_stack).assert_one_healthy_cluster(*names(1, 2, 3))
+
+
+@pytest.mark.slow
+def test_a_former_stack_keeps_its_unfilled_secrets_and_its_plain_backups(
+    nodes, project, connect, s3
+):
+    def refusal():
+        outcome = stack.pulumi("preview", check=False)
+        assert outcome.status != 0, outcome.text
+        return " ".join(outcome.text.split())
+
+    def set_passphrase(value):
+        stack.pulumi("config", "set", "--secret", "--path", f"etcd:{PASSPHRASE}", stdin=value)
+
+    target = {"kind": "s3", **s3.target(BUCKET)}
+    secret_key = target.pop("secret_key")
+    stack = project.stack(inventory(nodes, 1, etcd_backup={"targets": {"offsite": target}}))
+    stack.set_secret(KEY, secret_key, nested=True)
+    stack.set_secret("etcd_root_password", "${DCS_ROOT_PASSWORD}")
+    with_release(stack, "0.10").up()
+    connect(stack)("put", "/before", "1")
+    assert "is stored in offsite" in stack.action("backup")
+    before = processes(nodes, 1)
+
+    assert "backups would go to offsite unencrypted" in refusal()
+    set_passphrase("${BACKUP_PASSPHRASE}")
+    text = refusal()
+    assert "etcd_backup.passphrase is a reference" in text
+    assert "BACKUP_PASSPHRASE" not in text
+    set_passphrase("false")
+    assert "etcd_root_password is a reference" in stack.up().text
+    assert processes(nodes, 1) == before
+
+    connect(stack)("put", "/after", "1")
+    (plain, *_) = sorted((s3.folder / "objects").rglob("*.db"), reverse=True)
+    stack.set_secret(PASSPHRASE, "five words of my own", nested=True)
+    stack.edit(etcd_restore={"from": plain.stem, "number": 1})
+    stack.up()
+    assert keys(connect(stack)) == ["/before"]
 
 
 @pytest.mark.core
@@ -193,7 +232,7 @@ def test_next_voter_takes_over_backups_when_the_first_is_down(
         "directory": "/srv/backups",
         "host_key": shell(nodes, server, "sed 's/^/keeper /' /etc/ssh/ssh_host_*_key.pub"),
     }
-    backup = {"verify_every": 0, "targets": {"keeper": target}}
+    backup = {"verify_every": 0, "passphrase": False, "targets": {"keeper": target}}
     stack = project.stack(inventory(nodes, 3, etcd_backup=backup))
     secret = "inventory.etcd.vars.etcd_backup.targets.keeper.private_key"
     stack.set_secret(secret, key.read_text(), nested=True)

@@ -15,7 +15,7 @@ import pytest
 
 from dev.authority import Authority
 from dev.driver.secrets import exposed_secrets
-from dev.driver.stack import Project
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
 from dev.s3_server import REGION, SECRET_KEY, S3Server, versitygw_program
@@ -29,6 +29,7 @@ from tests.support.servers.proxy import LOGIN, PASSWORD, ProxyServer, running
 pytestmark = pytest.mark.feature("clouds")
 
 LOGIN_PATH = "inventory.etcd.vars.etcd_proxy_login"
+LATEST = {"from": "latest", "number": 1}
 
 
 @dataclass
@@ -43,7 +44,7 @@ class Cloud:
         source = {"credentials": "instance_role", "metadata_url": self.metadata_url}
         if command:
             source = {"credentials": "process", "credential_process": command}
-        return {"targets": {"offsite": self.bucket | source}}
+        return {"passphrase": False, "targets": {"offsite": self.bucket | source}}
 
 
 @pytest.fixture
@@ -81,6 +82,17 @@ def no_direct_way(lab: Lab, count: int, *urls: str) -> Iterator[None]:
         yield
 
 
+def assert_plain_backups_need_false(nodes: Lab, stack: Stack, cloud: Cloud) -> None:
+    """An ordinary update is refused, and the advised edit restarts nothing."""
+    refused = stack.up(check=False)
+    assert refused.status != 0
+    assert "add `passphrase: false` to etcd_backup" in " ".join(refused.text.split())
+    before = processes(nodes, 3)
+    stack.edit(etcd_backup=cloud.backup())
+    assert "unencrypted" not in stack.up().text
+    assert processes(nodes, 3) == before
+
+
 @pytest.mark.core
 @pytest.mark.feature("clouds", "disaster-recovery")
 def test_a_cluster_with_a_role_behind_a_proxy_is_restored_on_new_machines(
@@ -116,15 +128,17 @@ def test_a_cluster_with_a_role_behind_a_proxy_is_restored_on_new_machines(
 
     nodes.wipe(FIRST)
     nodes.start(FIRST)
-    restore = {"from": "latest", "number": 1}
-    stack = project.stack(inventory(nodes, 3, etcd_restore=restore, **settings))
+    # A stack file of an earlier release lacks `passphrase: false`, which must not stop a restore.
+    settings["etcd_backup"] = {"targets": cloud.backup()["targets"]}
+    stack = project.stack(inventory(nodes, 3, etcd_restore=LATEST, **settings))
     stack.set_secret(LOGIN_PATH, LOGIN, nested=True)
     with no_direct_way(nodes, 3, *servers):
         assert " yes " in stack.action("backups")
         cloud.role.missing_for = 3
-        stack.up()
+        assert "backups go to offsite unencrypted" in stack.up().text
     assert keys(connect(stack)) == ["/before"]
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
+    assert_plain_backups_need_false(nodes, stack, cloud)
     assert cloud.metadata_url not in str(cloud.proxy.requests)
     assert exposed_secrets(project) == []
 

@@ -19,6 +19,7 @@ from etcd_component.inventory.schema.backup_fields import (
 from etcd_component.inventory.schema.entries import pop_required, read_by_name, read_fields
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import Located, format_value
+from etcd_component.inventory.values.references import is_unfilled
 from etcd_component.model import Backup, BackupTarget, Restore, StoreKind
 from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
@@ -80,7 +81,13 @@ def _read_backup(located: Located, context: BuildContext, diagnostics: Diagnosti
         if not targets.value:
             fix = "name one, or delete `targets` for the default"
             diagnostics.error(targets.location, "it has no target", fix)
-    return Backup(key=context.age_key(fields.pop("passphrase", None)), **fields)
+    passphrase = fields.pop("passphrase", None)
+    return Backup(
+        key=context.age_key(passphrase or None),
+        allows_plain=passphrase is False,
+        has_unfilled_passphrase=is_unfilled(passphrase or ""),
+        **fields,
+    )
 
 
 def _read_target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarget:

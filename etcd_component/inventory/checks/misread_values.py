@@ -16,20 +16,18 @@ from etcd_component.inventory.schema.former_variables import ADDRESSES
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import NAMESPACE, OBJECTS, SECRET_SETTINGS, StackSettings
 from etcd_component.inventory.values import Located, as_list, format_value, is_switch, leaves, proxy
+from etcd_component.inventory.values.age_keys import is_declined
+from etcd_component.inventory.values.references import is_unfilled
 from etcd_component.model import Permission
 from etcd_component.model.errors import Diagnostics
 
 _REFERENCE: Final = re.compile(r"\$\{[A-Za-z_][\w .:/=?-]*\}|\$\([A-Za-z_][\w ./-]*\)")
 """A variable reference of a shell, envsubst, Pulumi ESC or a pipeline, anywhere in a text."""
 _INSTEAD_OF_SECRET: Final = re.compile(
-    r"\$[A-Z][A-Z0-9]*(_[A-Z0-9]+)+|\$[a-z]+(_[a-z]+)+|(?i:\$(password|passphrase|secret))"
-    r"|%[A-Z_]{3,}%|__[A-Z_]{3,}__|#\{\w+\}#?|<%=.*%>|<[A-Za-z _-]{3,}>|(?i:change[ _-]?me)"
-    r"|\[secret\]|None|null|undefined|\[object Object\]|Calling (__str__|\[toString\]) on an .*"
-    r"|((op|file|ref\+\w+)://|vault:|secretref:|arn:aws:secretsmanager:|\$ANSIBLE_VAULT;|ENC\[).*"
-    r"|v1:[\w+/=]{16}:[\w+/=]{22,}|AAABA[\w+/=]{20,}",
-    re.DOTALL,
+    r"\$[A-Z][A-Z0-9]*(_[A-Z0-9]+)+|\$[a-z]+(_[a-z]+)+|%[A-Z_]{3,}%|__[A-Z_]{3,}__"
+    r"|<[A-Za-z _-]{3,}>|(?i:change[ _-]?me)|vault:.*|AAABA[\w+/=]{20,}"
 )
-"""A whole secret that is a variable, a placeholder, a reference to a vault, or ciphertext."""
+"""A whole secret that may be a variable, a placeholder or ciphertext, but may also be real."""
 _SECRETS: Final = frozenset({*(each.name for each in DECLARED), *SECRET_SETTINGS, "access_key"})
 _DECIMAL: Final = re.compile(r"[1-9][0-9]{17,}")
 """A serial number that looks decimal, because it has 18 or more digits and no letter.
@@ -68,6 +66,11 @@ def _warn_of_placeholders(values: Iterable[Located], diagnostics: Diagnostics) -
     for leaf in (each for located in values for each in leaves(located.value, located.location)):
         text, name = str(leaf.value), re.split(r"[.: ]", leaf.location)[-1]
         is_secret = name in _SECRETS or f"etcd_{name}" in _SECRETS
+        if name == "passphrase" and is_declined(text):
+            continue
+        if is_secret and is_unfilled(text):
+            # `plan.access.unfilled_secrets` reports it. A restore reports a wrong passphrase.
+            continue
         is_no_secret = is_secret and (_INSTEAD_OF_SECRET.fullmatch(text) or is_switch(text))
         if _REFERENCE.search(text) or is_no_secret:
             diagnostics.warn(

@@ -224,13 +224,15 @@ def _add_backup(described: Description, settings: Mapping[str, Any]) -> None:
     usual = Backup()
     values = {name: settings[name] for name in ("every", "verify_every")}
     values |= {f"keep_{name}": count for name, count in settings["keep"].items()}
-    backup = {
+    backup: dict[str, Any] = {
         name: duration_text(value) if name.endswith("every") else value
         for name, value in values.items()
         if value != getattr(usual, name)
     }
     if settings["recipients"]:
         backup["recipients"] = settings["recipients"]
+    elif any(target["kind"] != "directory" for target in settings["targets"].values()):
+        backup["passphrase"] = False
     _move_proxy(described, settings["targets"].values())
     targets = {}
     for name, target in settings["targets"].items():

@@ -156,10 +156,11 @@ BACKUP_FIELDS: Final = with_defaults(
     ),
     Declaration(
         "passphrase",
-        types.PASSPHRASE,
+        types.PASSPHRASE_OR_FALSE,
         "Encrypt backups with it. Nodes only get a public key that is derived from it. Set it as a"
-        " secret.",
-        unset="not encrypted",
+        " secret. An `s3` or `sftp` target needs it or `recipients`. To allow unencrypted backups"
+        " there, set it to `false`, or to that word as text.",
+        unset="none",
         example="correct horse battery staple",
     ),
     Declaration(

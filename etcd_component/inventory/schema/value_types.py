@@ -234,6 +234,13 @@ PASSPHRASE: Final = secret(
         minLength=age_keys.MIN_PASSPHRASE,
     )
 )
+PASSPHRASE_OR_FALSE: Final = replace(
+    PASSPHRASE,
+    read=age_keys.read_passphrase_or_false,
+    text=f"{PASSPHRASE.text}, or `false`",
+    schema={"anyOf": [*PASSPHRASE.schema["anyOf"], {"const": False}]},
+    spellings=pattern_schema(*filter(age_keys.is_declined, _BOOLEAN_WORDS)),
+)
 AGE_IDENTITY: Final = secret(
     string(age_keys.from_identity, "a key that begins with `AGE-SECRET-KEY-1`")
 )

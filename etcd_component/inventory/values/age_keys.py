@@ -2,12 +2,12 @@
 
 import hashlib
 import unicodedata
-from typing import Any
+from typing import Any, Literal
 
 from bech32 import bech32_decode, bech32_encode, convertbits
 from cryptography.hazmat.primitives.asymmetric.x25519 import X25519PrivateKey
 
-from etcd_component.inventory.values import fix_for_text
+from etcd_component.inventory.values import boolean, fix_for_text, is_switch
 from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model import AgeKey
 from etcd_component.model.errors import InvalidValue
@@ -43,6 +43,23 @@ def read_passphrase(value: Any) -> str:
         raise InvalidValue(f"it has less than {MIN_PASSPHRASE} characters, or few different", fix)
     require_printable(passphrase)
     return passphrase
+
+
+def is_declined(value: Any) -> bool:
+    """Return whether the value is `false` or a word for it, which is too short for a passphrase."""
+    return is_switch(value) and not boolean(value)
+
+
+def read_passphrase_or_false(value: Any) -> str | Literal[False]:
+    """Read a passphrase, or `false` for none. Raises InvalidValue, which does not contain it."""
+    if is_declined(value):
+        return False
+    if is_switch(value):
+        raise InvalidValue(
+            "no passphrase is generated, because it would be lost with the state",
+            "set your own; `openssl rand -base64 24` prints a strong one",
+        )
+    return read_passphrase(value)
 
 
 def derive(passphrase: str) -> AgeKey:

@@ -296,9 +296,10 @@ class BackupArgs:
     """For how many days one backup of each day is kept. In days. Default: 7."""
     keep_weekly: int | None = None
     """For how many weeks one backup of each week is kept. In weeks. Default: 8."""
-    passphrase: Input[str] | None = field(default=None, repr=False)
+    passphrase: Input[str | Literal[False]] | None = field(default=None, repr=False)
     """Encrypt backups with it. Nodes only get a public key that is derived from it. Set it as a
-    secret. Default: not encrypted."""
+    secret. An s3 or sftp target needs it or recipients. To allow unencrypted backups there, set it
+    to false, or to that word as text. Default: none."""
     recipients: Sequence[str] | None = None
     """Encrypt backups for these public keys of age, too. Keep the private keys off the nodes.
     Default: none."""

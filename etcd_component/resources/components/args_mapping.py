@@ -8,11 +8,6 @@ _BY_NAME: Final = frozenset(
     {"roles", "users", "clients", "options", "archive_sha256", "backup.targets"}
 )
 """The arguments whose keys the user chooses. A value of None is kept in these maps."""
-PASSPHRASE: Final = "backup.passphrase"  # noqa: S105 - a place
-"""The path of the one field whose None is kept in a dict, so that it can be warned about.
-
-A None there is most likely a secret that was not configured.
-"""
 
 
 def as_mapping(args: Any, place: str = "") -> Any:
@@ -28,7 +23,7 @@ def as_mapping(args: Any, place: str = "") -> Any:
         return {
             key: as_mapping(value, f"{place}.{key}".lstrip("."))
             for key, value in args.items()
-            if value is not None or place in _BY_NAME or f"{place}.{key}" == PASSPHRASE
+            if value is not None or place in _BY_NAME
         }
     if isinstance(args, list | tuple):
         return [as_mapping(item, f"{place}[]") for item in args]

@@ -13,10 +13,11 @@ from pulumi.output import Unknown
 from etcd_component.advice.text import Text, change_in_both, render_for_arguments
 from etcd_component.inventory.arguments.table import LOGIN
 from etcd_component.inventory.arguments.tree import UNKNOWN
+from etcd_component.inventory.values.age_keys import is_declined
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan.engine.replace_option import RefusedReplacement
 from etcd_component.resources import sdk
-from etcd_component.resources.components.args_mapping import PASSPHRASE, as_mapping
+from etcd_component.resources.components.args_mapping import as_mapping
 from etcd_component.resources.messages import display
 from etcd_component.shared.io.printable import printable_message
 
@@ -109,12 +110,6 @@ class Inputs:
                 self._hosts[place.removeprefix("clients.")] = value["hosts"]
                 value = {**value, "hosts": _without_outputs(value["hosts"])}
             places = {key: f"{place}.{key}".lstrip(".") for key in value}
-            if places.get("passphrase") == PASSPHRASE and value["passphrase"] is None:
-                del places["passphrase"]
-                display.warn(
-                    f"{PASSPHRASE} is None, so backups are not encrypted with a passphrase. Pass"
-                    " one, such as from `require_secret`, or omit it"
-                )
             return {key: await self._resolve(value[key], places[key]) for key in places}
         if isinstance(value, list):
             return [await self._resolve(item, f"{place}[{at}]") for at, item in enumerate(value)]
@@ -133,6 +128,8 @@ class Inputs:
         if isinstance(value, dict | list):
             for item in value.values() if isinstance(value, dict) else value:
                 self._note_secret(item)
+        elif is_declined(value):
+            return  # Masking the passphrase `false` would hide that word in all advice.
         elif isinstance(value, str) and (text := value.strip())[2:]:
             quoted = json.dumps(text, ensure_ascii=False)[1:-1]
             # Messages truncate long values, so mask the truncated forms too.

@@ -92,4 +92,5 @@ def test_the_inventory_of_a_running_cluster_has_its_source_and_its_proxy():
     del found["targets"]["far"]["proxy_login"]
     described = from_running.Description("etcd", {}, {})
     from_running._add_backup(described, found)
+    vars_["etcd_backup"]["passphrase"] = False
     assert (described.vars, described.targets) == (vars_, {})

@@ -306,15 +306,12 @@ def test_a_login_that_every_node_overrides_gets_a_warning(warnings_of):
     assert warnings_of(cluster(nodes=nodes, ssh={"user": "a"}), {}) == []
 
 
-def test_a_passphrase_that_is_none_gets_a_warning_and_changes_nothing(monkeypatch):
+def test_a_passphrase_that_is_none_is_an_omission(monkeypatch):
     said = []
     monkeypatch.setattr(pulumi, "warn", said.append)
     unset = record(program=cluster(backup=BackupArgs()), before=LastUpdate())
-    assert said == []
     none = record(program=cluster(backup={"passphrase": None}), before=LastUpdate())
-    assert none.resources == unset.resources
-    (warning,) = said
-    assert warning.startswith("backup.passphrase is None")
+    assert (none.resources, said) == (unset.resources, [])
 
 
 def test_a_refusal_comes_with_the_warning_that_explains_it(monkeypatch):

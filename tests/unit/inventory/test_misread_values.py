@@ -102,22 +102,9 @@ def test_a_similar_value_gets_none(loaded, text):
 
 @pytest.mark.parametrize(
     "secret",
-    [
-        "${DCS_ROOT_PASSWORD}",
-        "$DCS_ROOT_PASSWORD",
-        "$(pass show etcd/root)",
-        "%DCS_ROOT_PASSWORD%",
-        "<your password here>",
-        "op://infra/etcd/password",
-        "${PASSWORD:-not set}",
-        "$etcd_root_password",
-        "__ROOT_PASSWORD__",
-        "#{EtcdRootPassword}",
-        '<%= ENV["PASSWORD"] %>',
-        "file:///run/secrets/etcd",
-    ],
+    ["$SOMETHING_OR_OTHER", "%SOMETHING_OR_OTHER%", "<fill this in later>", "$one_thing_or_other"],
 )
-def test_a_placeholder_gets_a_warning_in_every_place_of_a_secret(secret):
+def test_a_doubtful_placeholder_gets_a_warning_in_every_place_of_a_secret(secret):
     text = ONE % "etcd_users: {a: {roles: [root], password: '%s'}}, etcd_backup: true" % secret
     secrets = {"etcd": {"etcd_backup": {"passphrase": secret}}}
     found = inline(text, etcd_root_password=secret, secrets=secrets).warnings
@@ -251,12 +238,6 @@ def test_an_inventory_that_ansible_has_flattened_loads(loaded):
     assert cluster.settings.quota_bytes == 2 * 1024**3
     with pytest.raises(InvalidInventory, match="applies to the whole cluster"):
         loaded(text.replace("2GiB", "4GiB", 1))
-
-
-@pytest.mark.parametrize("text", ["None", "undefined", "[object Object]"])
-def test_a_missing_value_that_a_program_has_made_text_gets_a_warning(text):
-    (warning,) = inline(ONE % "", etcd_root_password=text).warnings
-    assert "looks like a placeholder" in warning
 
 
 def test_a_flattened_inventory_takes_the_secrets_of_the_stack():

@@ -165,7 +165,8 @@ def test_a_backup_target_with_a_secret_is_a_comment_and_a_finding():
     }
     text, findings = reported(ours({"far": s3})[1])
     assert "#     bucket: b\n" in text
-    assert loaded(yaml.safe_load(text))[0].settings.backup.every == 900
+    backup = loaded(yaml.safe_load(text))[0].settings.backup
+    assert (backup.every, backup.allows_plain) == (900, True)
     assert "would no longer go to far" in findings
 
 

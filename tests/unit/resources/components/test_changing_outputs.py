@@ -83,7 +83,7 @@ def declare(path, version, late):
         "proxy": VALUES["proxy"][0],
         "users": {"user": {"roles": ["root"]}},
         "clients": {"client": {"kind": "patroni", "prefix": "/pg/"}},
-        "backup": {"targets": {"target": target(name)}},
+        "backup": {"passphrase": False, "targets": {"target": target(name)}},
     }
     if "hosts" in path:
         cluster["clients"]["client"]["hosts"] = [{"address": "10.10.10.40"}]

@@ -165,7 +165,7 @@ def test_any_field_of_a_new_backup_target_is_left_open(field):
     }
 
     def program(late):
-        backup = {"targets": {"far": target | {field: late(target[field])}}}
+        backup = {"passphrase": False, "targets": {"far": target | {field: late(target[field])}}}
         EtcdCluster("etcd", {"nodes": [{"seq": 1, "address": "10.10.10.1"}], "backup": backup})
 
     assert_plan_allows(program, LastUpdate())

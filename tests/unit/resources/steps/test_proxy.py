@@ -11,7 +11,7 @@ from tests.unit.resources.programs import ADDRESS, nodes, record, said, unknown
 
 __all__ = ["said"]
 
-BACKUP = process("/bin/a")["etcd_backup"]
+BACKUP = process("/bin/a")["etcd_backup"] | {"passphrase": False}
 ON = {"proxy": PROXY, "proxy_login": "etcd:hunter2"}
 
 

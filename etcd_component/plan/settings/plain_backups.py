@@ -1,0 +1,63 @@
+"""The refusal of backups that would leave the nodes unencrypted by omission."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from etcd_component.advice.codes import Coded
+from etcd_component.advice.remedy import Edit, EditKind, Remedy
+from etcd_component.advice.text import Text, either
+from etcd_component.plan import recovery
+from etcd_component.plan.problem import PlanProblem
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.text.words import join_words
+
+
+def refuse_omission(stack: StackPlan) -> Iterator[PlanProblem]:
+    """Refuse an S3 or SFTP target without a passphrase, recipients or `passphrase: false`.
+
+    A recovery only gets a warning. That holds for a recovery of any cluster, because a refusal
+    stops the update of all.
+    """
+    for plan in stack.clusters:
+        backup = plan.cluster.settings.backup
+        if not backup or backup.allows_plain or not stack.run.may_update(plan.cluster.name):
+            continue
+        if targets := backup.plain_offsite_targets:
+            recovers = any(recovery.is_possible(stack, each) for each in stack.clusters)
+            yield _problem(plan, targets, is_warning=recovers and not _begins_leak(plan, targets))
+
+
+def recorded_settings(previous: ClusterRecord) -> Mapping[str, Any]:
+    """Return the installed backup settings, or the declared ones if a destroy has deleted those."""
+    return previous.installed_backup or previous.declared.get("backup") or {}
+
+
+def _begins_leak(plan: ClusterPlan, targets: tuple[str, ...]) -> bool:
+    """Return whether an edit that no recovery needs has ended the encryption, or added a target."""
+    before = recorded_settings(plan.previous)
+    if before.get("recipients"):
+        return True
+    # A restore needs the target that has its backup, even if the state does not know that target.
+    is_restoring = plan.restore or plan.abandoned_restore
+    return not is_restoring and any(name not in before.get("targets", {}) for name in targets)
+
+
+def _problem(plan: ClusterPlan, targets: tuple[str, ...], *, is_warning: bool) -> PlanProblem:
+    text = Coded(
+        "backups-unencrypted",
+        "backups {go} to {targets} unencrypted, with every key and password hash",
+        go="go" if is_warning else "would go",
+        targets=join_words(targets),
+    )
+    remedy = Remedy(
+        "{when}set {passphrase} as a secret, and keep a copy outside the state. To keep them"
+        " unencrypted, {opt_out}",
+        when="before the next ordinary update, " if is_warning else "",
+        passphrase=Edit("etcd_backup.passphrase", EditKind.SET),
+        opt_out=either(
+            Text("add `passphrase: false` to {etcd_backup}"),
+            'pass False or "false" as that argument',
+        ),
+    )
+    return PlanProblem(plan.place, text, remedy, is_warning=is_warning)
