@@ -47,7 +47,10 @@ def runs_under_cli() -> bool:
 
 def encode(value: Message) -> str:
     """Return the text of a Pulumi diagnostic: the readable message, then its fields as JSON."""
-    return str(value) + _MARK + json.dumps(vars(value), ensure_ascii=False)
+    # False is the default of each flag. Omit it, because Pulumi masks the word in a stack whose
+    # passphrase for backups is a secret `false`.
+    fields = {name: each for name, each in vars(value).items() if each is not False}
+    return str(value) + _MARK + json.dumps(fields, ensure_ascii=False)
 
 
 def decode(diagnostic: str, rank: Rank) -> Message:

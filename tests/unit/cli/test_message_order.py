@@ -102,6 +102,10 @@ def test_a_message_passes_whole_even_if_it_quotes_an_encoded_one():
     assert decode(encode(sent), Rank.NOTE) == sent
 
 
-@pytest.mark.parametrize("secret", ["headline", "false", "details"])
+def test_a_secret_false_damages_no_message():
+    assert decode(encode(DOWN).replace("false", "[secret]"), Rank.NOTE) == DOWN
+
+
+@pytest.mark.parametrize("secret", ["headline", "null", "details"])
 def test_the_sentence_survives_when_pulumi_masks_a_part_of_the_fields(secret):
     assert decode(encode(DOWN).replace(secret, "[secret]"), Rank.WARNING) == Message(str(DOWN))
