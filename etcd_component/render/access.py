@@ -27,12 +27,7 @@ def logins(
     roles: Iterable[Role], users: Iterable[User], passwords: Mapping[str, str]
 ) -> list[EtcdLogin]:
     """Return the logins of the users that have a password, for `restore-prepare`."""
-    granted = {
-        role.name: [
-            each.as_json() for each in permissions.merge_grants(map(_range, role.permissions))
-        ]
-        for role in roles
-    }
+    granted = grants(roles)
     return [
         EtcdLogin(
             user.name,
@@ -42,6 +37,16 @@ def logins(
         for user in users
         if user.name in passwords
     ]
+
+
+def grants(roles: Iterable[Role]) -> dict[str, list[dict[str, str]]]:
+    """Return the permissions of each role, as etcd's API takes them."""
+    return {
+        role.name: [
+            each.as_json() for each in permissions.merge_grants(map(_range, role.permissions))
+        ]
+        for role in roles
+    }
 
 
 def _range(permission: Permission) -> permissions.RangePermission:

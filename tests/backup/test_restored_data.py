@@ -116,7 +116,7 @@ def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, for
         old = Root(call).call("kv/put", leader)["header"]["revision"]
         patroni.write(Root(call), patroni_keys.list_changes({"/pg/leader": ""}, current))
         logins.admit(Root(call), [EtcdLogin("admin", {"password": "old"}, {})])
-        carried = logins.read_needed(file, current, Hold())
+        carried = logins.select_needed(logins.read_all(file), current, Hold())
         assert [each.name for each in carried] == ["admin", "pg"]
         logins.admit(Root(call), 2 * carried)
     with serving(programs, past.parent) as call:

@@ -10,7 +10,9 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.access.names import Names
 from etcd_component.shared.members import sides
+from etcd_component.shared.restore.login import EtcdLogin
 from etcd_component.shared.restore.patroni_keys import DECISIVE, LASTING
 
 if TYPE_CHECKING:
@@ -49,10 +51,19 @@ class MemberReading:
     the member that restores it has.
     """
     logins: Sequence[Mapping[str, Any]] = field(default=(), repr=False)
-    """The fields of an `EtcdLogin` for each user that may write to a scope.
+    """The fields of an `EtcdLogin` for each user except root."""
+    roles: Mapping[str, Sequence[Mapping[str, str]]] = field(default_factory=dict)
+    """The permissions of each role, as etcd's API takes them."""
 
-    Former users that are kept valid while a client's credentials are rotated are included.
-    """
+    @property
+    def all_logins(self) -> list[EtcdLogin]:
+        """All users except root."""
+        return [EtcdLogin(**each) for each in self.logins]
+
+    @property
+    def names(self) -> Names:
+        """The names of those users, and of all roles."""
+        return Names(tuple(each.name for each in self.all_logins), tuple(self.roles))
 
 
 class Current(NamedTuple):

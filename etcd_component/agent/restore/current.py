@@ -15,7 +15,7 @@ from etcd_component.agent.decide.current_scopes import MemberReading
 from etcd_component.agent.etcd import unapplied
 from etcd_component.agent.fence import record
 from etcd_component.agent.restore import kept, logins
-from etcd_component.agent.runtime import hold_file, node_state, restore_progress
+from etcd_component.agent.runtime import node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import parse_members
@@ -97,5 +97,6 @@ def _read_member_directory(instance: Instance, state: NodeState, member: Path) -
         index=database.index,
         unapplied={keys.decode(key): index for key, index in later.items()},
         scopes=scopes,
-        logins=[*map(asdict, logins.read_needed(file, scopes, hold_file.read(instance.paths)))],
+        logins=[*map(asdict, logins.read_all(file))],
+        roles=logins.read_roles(file),
     )

@@ -13,23 +13,16 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.access import ROOT
 from etcd_component.agent.etcd import accounts
-from etcd_component.etcd_api.auth import NO_END
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound
 from etcd_component.shared.access.hold import Hold, interim_users
-from etcd_component.shared.access.permissions import parse_permissions
-from etcd_component.shared.restore.login import EtcdLogin
+from etcd_component.shared.io.output import Refusal, warn
+from etcd_component.shared.restore.login import EtcdLogin, writers
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator
+    from collections.abc import Collection, Iterable
     from pathlib import Path
 
     from etcd_component.agent.etcd.session import Session
-    from etcd_component.shared.access.permissions import RangePermission
-
-
-def read_needed(database: Path, prefixes: Collection[str], hold: Hold) -> list[EtcdLogin]:
-    """Return the users of a database that `select_needed` selects. Raises Damaged, OSError."""
-    return select_needed([*_read(database)] if prefixes or hold.users else [], prefixes, hold)
 
 
 def select_needed(
@@ -41,7 +34,9 @@ def select_needed(
     `prefixes`.
     """
     held = [login for login in logins if hold.keeps_user(login.name)]
-    return [*held, *writers((login for login in logins if login not in held), prefixes)]
+    # Patroni uses etcd's HTTP gateway, which accepts only a login with a password.
+    others = (login for login in logins if login.secret and login not in held)
+    return [*held, *writers(others, prefixes)]
 
 
 def former_interim_users(database: Path, hold: Hold) -> list[str]:
@@ -49,55 +44,66 @@ def former_interim_users(database: Path, hold: Hold) -> list[str]:
     return [name for name in interim_users(accounts.users(database)) if not hold.keeps_user(name)]
 
 
-def _read(database: Path) -> Iterator[EtcdLogin]:
-    granted, hashes = accounts.roles(database), accounts.password_hashes(database)
-    for name, held in accounts.users(database).items():
-        if hashes.get(name) and name != ROOT:
-            roles = {role: [each.as_json() for each in granted.get(role, ())] for role in held}
-            yield EtcdLogin(
-                name, {"hashedPassword": base64.b64encode(hashes[name]).decode()}, roles
-            )
+def read_all(database: Path) -> list[EtcdLogin]:
+    """Return all users of a database except root. Raises Damaged, OSError."""
+    granted, hashes = read_roles(database), accounts.password_hashes(database)
+    return [
+        EtcdLogin(
+            name,
+            {"hashedPassword": base64.b64encode(hashes[name]).decode()} if hashes.get(name) else {},
+            {role: granted.get(role, []) for role in held},
+        )
+        for name, held in accounts.users(database).items()
+        if name != ROOT
+    ]
 
 
-def writers(logins: Iterable[EtcdLogin], prefixes: Collection[str]) -> Iterator[EtcdLogin]:
-    """Yield the logins that may write to one of these scopes, with only the roles that allow it."""
-    keys = [f"{prefix}leader".encode(errors="surrogateescape") for prefix in prefixes]
-    for login in logins:
-        roles = {
-            role: granted
-            for role, granted in login.roles.items()
-            # Always keep the role root: it permits everything, although it lists no permissions.
-            if role == ROOT
-            or any(
-                _may_write(each, key)
-                for each in parse_permissions({"perm": granted})
-                for key in keys
-            )
-        }
-        if roles:
-            yield EtcdLogin(login.name, login.secret, roles)
-
-
-def _may_write(permission: RangePermission, key: bytes) -> bool:
-    first, end = permission.span
-    return permission.access != "read" and first <= key and (end == NO_END or key < end)
+def read_roles(database: Path) -> dict[str, list[dict[str, str]]]:
+    """Return each role's permissions, as etcd's API takes them. Raises Damaged, OSError."""
+    return {
+        name: [each.as_json() for each in granted]
+        for name, granted in accounts.roles(database).items()
+    }
 
 
 def admit(session: Session, logins: Iterable[EtcdLogin]) -> None:
     """Set the passwords and grant the roles. Raises Refusal.
 
-    Surplus roles and permissions are not revoked here; `declare` does that later.
+    Surplus roles and permissions are not revoked here; `removed_access.py` and `declare` do that.
     """
     for login in logins:
-        user = {"name": login.name}
-        if session.call_with_retries("auth/user/get", user, NotFound) is None:
-            # etcd accepts a password hash only for an existing user, so create the user with a
-            # random password first.
-            first = {**user, "password": secrets.token_urlsafe()}
-            session.call_with_retries("auth/user/add", first, AlreadyExists)
-        session.call_with_retries("auth/user/changepw", {**user, **login.secret})
+        if login.secret:
+            _set_password(session, login)
+        else:
+            account = {"name": login.name, "options": {"no_password": True}}
+            session.call_with_retries("auth/user/add", account, AlreadyExists)
         for role, permissions in login.roles.items():
             session.call_with_retries("auth/role/add", {"name": role}, AlreadyExists)
             for permission in permissions:
                 session.call_with_retries("auth/role/grant", {"name": role, "perm": permission})
             session.call_with_retries("auth/user/grant", {"user": login.name, "role": role})
+
+
+def _set_password(session: Session, login: EtcdLogin) -> None:
+    user = {"name": login.name}
+    if session.call_with_retries("auth/user/get", user, NotFound) is None:
+        # etcd accepts a password hash only for an existing user, so create the user with a random
+        # password first.
+        first = {**user, "password": secrets.token_urlsafe()}
+        session.call_with_retries("auth/user/add", first, AlreadyExists)
+    session.call_with_retries("auth/user/changepw", {**user, **login.secret})
+
+
+def admit_or_warn(session: Session, name: str, login: EtcdLogin) -> None:
+    """Write a current login into the restored data of member `name`, and warn if etcd refuses it.
+
+    The login may come from damaged data, which must not block the restore that replaces it.
+    """
+    try:
+        admit(session, [login])
+    except Refusal:
+        warn(
+            f"{name}: etcd refuses the current password or roles of the user {login.name}, so they"
+            " may be those of the restored data. If Patroni logs in as that user, check its log",
+            is_urgent=True,
+        )

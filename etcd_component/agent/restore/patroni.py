@@ -12,12 +12,11 @@ from typing import TYPE_CHECKING, Any
 from etcd_component.agent.decide import current_scopes
 from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.member.process.scratch_etcd import NotRestorable
-from etcd_component.agent.restore import alarms, current, kept, logins, root
+from etcd_component.agent.restore import alarms, current, kept, logins, removed_access, root
 from etcd_component.agent.runtime import hold_file, restore_progress
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import Refusal, doing, say, warn
+from etcd_component.shared.io.output import doing, say, warn
 from etcd_component.shared.restore import database_file, patroni_keys
-from etcd_component.shared.restore.login import EtcdLogin
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -29,13 +28,13 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import SwitchOptions
-    from etcd_component.shared.restore.patroni_keys import ScopeChange
+    from etcd_component.shared.restore.patroni_keys import ScopeChange, Scopes
 
 _OLD_KEYS = "old-keys.json"
 
 
-def save_old_keys(scratch: Path) -> None:
-    """Save Patroni's keys in the restored data to a file, for `carry_over_keys`.
+def save_old_keys(scratch: Path) -> Scopes:
+    """Save Patroni's keys in the restored data for `carry_over_keys`, and return their scopes.
 
     The database is scanned here, while the cluster still serves, so that the scan does not lengthen
     the downtime. Raises NotRestorable, OSError.
@@ -45,6 +44,7 @@ def save_old_keys(scratch: Path) -> None:
     except database_file.Damaged as error:
         raise NotRestorable(str(error)) from error
     files.atomic_write(scratch / _OLD_KEYS, json.dumps(found), 0o600)
+    return patroni_keys.select_proven(patroni_keys.find_scopes(found))
 
 
 def _take_old_keys(scratch: Path) -> dict[str, str]:
@@ -62,6 +62,9 @@ def carry_over_keys(
     run: Run[SwitchOptions], instance: Instance, state: NodeState, prepared: Prepared
 ) -> None:
     """Write Patroni's current keys and logins into the restored data, or hold the election.
+
+    The same edit deletes the users and roles that the stack has removed, because that too depends
+    on the current data.
 
     All members must have stopped. Raises ApiError, Damaged, NotRestorable, OSError, Refusal.
     """
@@ -88,35 +91,24 @@ def carry_over_keys(
             # Confirmed keys would show each scope that is in use.
             declared=() if chosen and chosen.is_confirmed else run.options.declared_scopes,
         )
-        users = [EtcdLogin(**each) for each in chosen.reading.logins] if chosen else []
+        revived = removed_access.decide(scratch, chosen)
+        removed_access.warn_of_remaining(instance.name, revived)
         users = logins.select_needed(
-            users, [each.prefix for each in changes], hold_file.read(run.paths)
+            [*revived.without_deleted(chosen.reading.all_logins if chosen else ())],
+            [each.prefix for each in changes],
+            hold_file.read(run.paths),
         )
-        if not (changes or users):
+        if not (changes or users or revived.deleted or revived.replaced):
             return
         session = session or stack.enter_context(editing)
         alarms.disarm(session, instance.name)
         if changes:
             write(session, changes)
+        removed_access.remove(session, instance.name, revived, chosen.reading if chosen else None)
         for login in users:
-            _keep_login(session, instance.name, login)
+            logins.admit_or_warn(session, instance.name, login)
     files.synchronize_tree(scratch)
     _report(instance.name, changes, chosen)
-
-
-def _keep_login(session: Session, name: str, login: EtcdLogin) -> None:
-    """Write a current login into the restored data, and only warn if etcd refuses it.
-
-    The login may come from damaged data, which must not block the restore that replaces it.
-    """
-    try:
-        logins.admit(session, [login])
-    except Refusal:
-        warn(
-            f"{name}: etcd refuses the current password or roles of the user {login.name}, so they"
-            " may be those of the restored data. If Patroni logs in as that user, check its log",
-            is_urgent=True,
-        )
 
 
 def write(session: Session, changes: Sequence[ScopeChange]) -> None:

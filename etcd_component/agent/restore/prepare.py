@@ -30,6 +30,7 @@ from etcd_component.agent.restore import (
     logins,
     patroni,
     raft_index,
+    removed_access,
     root,
     source,
     survivor,
@@ -44,6 +45,7 @@ from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, sa
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.members.version import restore_objection
 from etcd_component.shared.restore import database_file
+from etcd_component.shared.restore.access_rules import AccessRules
 from etcd_component.shared.restore.kept_data import is_kept_name
 from etcd_component.shared.restore.login import EtcdLogin
 from etcd_component.shared.restore.restoring import find_quota_problem, first_revision
@@ -51,6 +53,9 @@ from etcd_component.shared.restore.sources import OWN, explain_unreadable
 from etcd_component.shared.values.times import how_old
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.decide.access import AccessStep
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PrepareOptions
@@ -151,8 +156,11 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
         _raise_raft_index(instance, scratch, first)
         root.save_certificate(scratch, known["root"])
         chown_to_etcd(scratch)
-        _set_logins(run, instance, scratch, known)
-        patroni.save_old_keys(scratch)
+        rules = AccessRules.from_json(known.get("access", {}))
+        scopes = patroni.save_old_keys(scratch)
+        restored = removed_access.read(instance.name, scratch, snapshot.taken, scopes)
+        removed_access.save(scratch, rules, restored)
+        _set_logins(run, instance, scratch, known, [*removed_access.surplus_steps(rules, restored)])
     # Sync the data before writing the marker file that records it as prepared. If a crash left the
     # marker without the data, the switch would mistake the former data for the restored data.
     files.synchronize_tree(scratch)
@@ -168,9 +176,13 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, wor
 
 
 def _set_logins(
-    run: Run[PrepareOptions], instance: Instance, scratch: Path, known: dict[str, Any]
+    run: Run[PrepareOptions],
+    instance: Instance,
+    scratch: Path,
+    known: dict[str, Any],
+    revocations: Sequence[AccessStep],
 ) -> None:
-    """Give root and the declared users the stack's passwords. Raises NotRestorable, Refusal."""
+    """Give root and the declared users the stack's logins. Raises NotRestorable, Refusal."""
     programs, password = instance.paths.current / "bin", known["root"]["password"]
     root.set_password(programs, scratch, instance.name, password, run.waits.start)
     declared = [EtcdLogin(**each) for each in known.get("logins", ())]
@@ -179,10 +191,11 @@ def _set_logins(
         interim = logins.former_interim_users(database, hold_file.read(run.paths))
     except database_file.Damaged as error:
         raise NotRestorable(str(error)) from error
-    if declared or interim:
+    if declared or interim or revocations:
         doing("setting the passwords of users in the restored data")
         credentials = Credentials(json.dumps({"name": "root", "password": password}))
         with root.open_session(instance, scratch, credentials, run.waits) as session:
+            removed_access.apply(session, instance.name, revocations)
             logins.admit(session, declared)
             for name in interim:
                 session.call_with_retries("auth/user/delete", {"name": name}, NotFound)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterable
 from dataclasses import dataclass
 
@@ -18,6 +19,17 @@ class Names:
         return Names(
             tuple(excluding(self.users, others.users)), tuple(excluding(self.roles, others.roles))
         )
+
+    def among(self, others: Names) -> Names:
+        """Return the users and roles that are in `others` too."""
+        return self.excluding(self.excluding(others))
+
+    @property
+    def deletion(self) -> str:
+        """The commands that delete these users and roles, as the words of a message."""
+        kinds = (("user", self.users), ("role", self.roles))
+        commands = (f"{kind} delete {shlex.quote(name)}" for kind, each in kinds for name in each)
+        return " and ".join(f"`etcdctl {command}`" for command in commands)
 
     def __bool__(self) -> bool:
         return bool(self.users or self.roles)

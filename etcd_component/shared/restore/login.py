@@ -5,8 +5,15 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from etcd_component.etcd_api.auth import NO_END
+from etcd_component.shared.access.permissions import parse_permissions
+
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+
+    from etcd_component.shared.access.permissions import RangePermission
+
+_ROOT = "root"
 
 
 @dataclass(frozen=True)
@@ -18,6 +25,30 @@ class EtcdLogin:
 
     name: str
     secret: Mapping[str, str] = field(repr=False)
-    """`password` or `hashedPassword`, as etcd's API takes it."""
+    """`password` or `hashedPassword`, as etcd's API takes it; empty without a password."""
     roles: Mapping[str, Sequence[Mapping[str, str]]]
     """The permissions of each role, as etcd's API takes them."""
+
+
+def writers(logins: Iterable[EtcdLogin], prefixes: Collection[str]) -> Iterator[EtcdLogin]:
+    """Yield the logins that may write to one of these scopes, with only the roles that allow it."""
+    keys = [f"{prefix}leader".encode(errors="surrogateescape") for prefix in prefixes]
+    for login in logins:
+        roles = {
+            role: granted
+            for role, granted in login.roles.items()
+            # Always keep the role root: it permits everything, although it lists no permissions.
+            if role == _ROOT
+            or any(
+                _may_write(each, key)
+                for each in parse_permissions({"perm": granted})
+                for key in keys
+            )
+        }
+        if roles:
+            yield EtcdLogin(login.name, login.secret, roles)
+
+
+def _may_write(permission: RangePermission, key: bytes) -> bool:
+    first, end = permission.span
+    return permission.access != "read" and first <= key and (end == NO_END or key < end)

@@ -179,7 +179,7 @@ def test_truncated_secrets_are_refused(node):
 
 @pytest.mark.parametrize(
     ("status", "message"),
-    [({"version": "3.7.0"}, "Set etcd_version to 3.7.0"), ({"totalSize": 5000 * MIB}, "needs 10")],
+    [({"version": "3.7.0"}, "Set etcd_version to 3.7 or"), ({"totalSize": 5000 * MIB}, "needs 10")],
 )
 def test_a_snapshot_that_is_too_new_or_too_large_is_not_restored(node, programs, status, message):
     programs.describe(**status)
@@ -217,11 +217,21 @@ def test_data_without_root_is_prepared_without_a_login(node, etcd):
 @pytest.mark.parametrize("held", ["pg", "another"])
 def test_a_backup_keeps_an_interim_user_only_for_an_open_rotation(node, etcd, monkeypatch, held):
     node.run("hold", json.dumps({"users": [held], "roles": [], "serials": []}))
-    monkeypatch.setattr(prepare.logins.accounts, "users", lambda _: ["pg", "pg+interim-1"])
+    monkeypatch.setattr(prepare.logins.accounts, "users", lambda _: {"pg": (), "pg+interim-1": ()})
     monkeypatch.setattr(prepare.root, "open_session", session := MagicMock())
     node.run(FROM_FILE, SECRETS)
     calls = [each.args[:2] for each in session().__enter__().call_with_retries.call_args_list]
     assert calls == [("auth/user/delete", {"name": "pg+interim-1"})] * (held != "pg")
+
+
+def test_a_surplus_role_is_revoked_and_a_removed_user_is_left_to_the_switch(node, monkeypatch):
+    monkeypatch.setattr(prepare.logins.accounts, "users", lambda _: {"app": ("root",), "old": ()})
+    monkeypatch.setattr(prepare.root, "open_session", session := MagicMock())
+    rules = {"users": {"app": []}, "removed": {"users": {"old": 5}}}
+    node.run(FROM_FILE, json.dumps({**json.loads(SECRETS), "access": rules}))
+    calls = [each.args[:2] for each in session().__enter__().call_with_retries.call_args_list]
+    assert calls == [("auth/user/revoke", {"name": "app", "role": "root"})]
+    assert prepare.removed_access.decide(node.data / "restore-1", None).deleted.users == ("old",)
 
 
 def test_damaged_kept_data_is_refused(node):

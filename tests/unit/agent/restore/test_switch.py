@@ -166,7 +166,8 @@ def test_data_that_still_has_patronis_old_keys_is_not_served(joined, etcd, edits
 def test_a_current_login_that_etcd_refuses_does_not_keep_the_cluster_down(
     joined, etcd, edits, monkeypatch, capsys
 ):
-    users = [{"name": name, "secret": {}, "roles": {"root": []}} for name in ("damaged", "sound")]
+    secret = {"hashedPassword": "aGFzaA=="}
+    users = [{"name": n, "secret": secret, "roles": {"root": []}} for n in ("damaged", "sound")]
     newer = MemberReading("etcd-2", 2, [1, 2], revision=8, logins=users)
     joined.run("restore-receive --number 1", json.dumps([asdict(newer)]))
     admit = MagicMock(side_effect=[Refusal("etcd refuses auth/role/grant"), None])
