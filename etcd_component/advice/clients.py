@@ -39,30 +39,10 @@ The check that refuses an old Patroni has its own, lower limits in `shared.patro
 BEFORE_UPGRADE = f"first update any Patroni that logs in to {FIXED_PATRONI}"
 """The advice before an upgrade to an etcd that requires a login for members and leases."""
 
-RESTART_MEMBERS = Text(
-    "raise {etcd_snapshot_count} by one and run {pulumi:up}, which restarts one member after"
-    " another"
+RECONNECT = (
+    "the update closes all client connections to end open watches, so clients must reconnect"
 )
-"""The advice to close all connections, by a harmless edit that causes a rolling restart.
-
-The edit needs an update of its own: an update restarts members first, and only then changes users
-and roles.
-"""
-
-OPEN_WATCHES = Text(
-    "connections and watches that are open go on, and deliver new values, until the members"
-    " restart. Only if they must end now, as after a leak, make a second edit: {restart}",
-    restart=RESTART_MEMBERS,
-)
-"""The advice after a revocation of access, which does not end open connections.
-
-etcd checks a certificate only when a client connects, and a watch only when it is created.
-"""
-AFTER_LEAK = (
-    "if an old password has leaked, also end the watches that are open; see"
-    " `etcd-cluster help access/end-open-connections-and-watches`"
-)
-"""The shorter advice that replaces `OPEN_WATCHES` for a password change, which is routine."""
+"""What an update that takes access away asks of the other clients."""
 
 
 def unmanaged_advice(*, serves_pigsty: bool) -> Remedy:
@@ -394,20 +374,6 @@ ENDED_CERTIFICATES = Need(
     ),
     interrupts=True,
 )
-RETURNING_LOGIN = Need(
-    "logins by certificate are declared again",
-    before=(
-        ClientStep(
-            ALL,
-            Text(
-                "a connection of a revoked certificate that is still open would get the new rights."
-                " If the members have not restarted since the revocation, leave this edit out,"
-                " {restart}",
-                restart=RESTART_MEMBERS,
-            ),
-        ),
-    ),
-)
 UNKNOWN_CERTIFICATES = Need(
     "a login by certificate begins, ends or is revoked, and the state may not know all"
     " certificates of the CA",
@@ -438,8 +404,9 @@ TOKENS = Need(
 )
 LOST_ACCESS = Need(
     "a user, role, permission, password or certificate is taken away",
-    afterwards=(ClientStep(ALL, OPEN_WATCHES),),
+    afterwards=(ClientStep(ALL, RECONNECT),),
 )
+RETURNING_LOGIN = LOST_ACCESS
 TAKE_ACCESS_AWAY = frozenset({
     *(AUTHENTICATION, REVOCATION, LOCKOUT, ENDED_CERTIFICATES, OTHER_LOGIN),
     *(PASSWORD, ROOT_PASSWORD, LOST_PERMISSIONS, REMOVED_USER, PRUNING),
@@ -481,7 +448,6 @@ TABLE = (
     LOST_PERMISSIONS,
     REMOVED_USER,
     ENDED_CERTIFICATES,
-    RETURNING_LOGIN,
     UNKNOWN_CERTIFICATES,
     PRUNING,
     TOKENS,

@@ -157,6 +157,13 @@ COMMANDS = {
         "the failed handshakes of some hosts (stdin), as JSON; may reset their connections",
         locks=(),
     ),
+    "disconnect": Subcommand(
+        "clients.disconnect",
+        "close the connections of all clients (credentials on stdin); the result, as JSON",
+        options.DisconnectOptions,
+        limit=60,
+        locks=(),
+    ),
     "place-leader": Subcommand(
         "member.turns.leader_zone:place",
         "hand the leadership to one of these voters, unless one has it (credentials on stdin)",

@@ -9,7 +9,14 @@ from dataclasses import replace
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster
 from etcd_component.plan import operations
-from etcd_component.plan.access import cert_logins, client_needs, former_files, root_password, users
+from etcd_component.plan.access import (
+    cert_logins,
+    client_needs,
+    disconnects,
+    former_files,
+    root_password,
+    users,
+)
 from etcd_component.plan.access.types import AccessPlan
 from etcd_component.plan.adoption import adopted_cluster
 from etcd_component.plan.delivery import rotations
@@ -96,7 +103,7 @@ def _plan_cluster(
         backup_first=backup_first.build_plan(previous, cluster, founding),
         delivery=rotations.build_plan(previous, cluster, pki.revocations),
     )
-    return replace(
+    plan = replace(
         plan,
         operations=tuple(operations.list_requested(plan)),
         client_needs=tuple(client_needs.build_plan(plan)),
@@ -104,6 +111,7 @@ def _plan_cluster(
         departures=tuple(departures.find_all(plan)),
         reads_clock=_reads_clock(plan),
     )
+    return replace(plan, disconnects=disconnects.build_plan(plan))
 
 
 def _plan_credentials(

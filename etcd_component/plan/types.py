@@ -18,7 +18,7 @@ from typing import NamedTuple
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, Node, Restore
 from etcd_component.model.adoption import Adoption
-from etcd_component.plan.access.types import AccessPlan, ClientNeed
+from etcd_component.plan.access.types import AccessPlan, ClientNeed, DisconnectPlan
 from etcd_component.plan.delivery.types import Deferral, DeliveryPlan
 from etcd_component.plan.observations import Observations
 from etcd_component.plan.patroni.types import Departure
@@ -378,6 +378,7 @@ class ClusterPlan:
     This field and those below it, except `deferral`, are derived from the fields above.
     """
     client_needs: tuple[ClientNeed, ...] = ()
+    disconnects: DisconnectPlan = field(default_factory=DisconnectPlan)
     trust_change: TrustChange = field(default_factory=TrustChange)
     departures: tuple[Departure, ...] = ()
     reads_clock: bool = False

@@ -40,6 +40,7 @@ CALLS: Final = {
     "contents": _report(90, contents.KEY),
     "defrag": Call(3 * 3600, "space"),
     "disarm": Call(3 * 3600),
+    "disconnect": Call(75, "started"),
     "endpoint": Call(40, "serving"),
     # The timeout covers the login (up to 9 s) and the agent, which reports within 12 s even if a
     # check hangs.
@@ -62,6 +63,7 @@ CALLS: Final = {
     "restore-scopes": _report(30, "scopes"),
     "restore-source": _report(300, "entries"),
     "retire": _rotation(),
+    "rollout": Call(1300),
     "space": Call(60, "space", has_proof=False),
     "stored-scopes": _report(9, "scopes"),
 }

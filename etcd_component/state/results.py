@@ -8,7 +8,7 @@ from typing import Any
 
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.remote_agent.command_line import has_proof
-from etcd_component.shared.protocol.result import VERSION, Result
+from etcd_component.shared.protocol.result import ACCESS_REMOVED, VERSION, Result
 from etcd_component.state import release_0_2
 
 _LINE = re.compile(r"result v(\d+): (.*)")
@@ -49,6 +49,11 @@ def decode(stdout: str) -> Result | None:
     if lines and _LINE.match(lines[0]):
         raise ValueError("a damaged result")
     return None
+
+
+def has_removed_access(stdout: str) -> bool:
+    """Return whether the step with this output may have taken away access that no edit named."""
+    return ACCESS_REMOVED in stdout.splitlines()
 
 
 def messages(stdout: str) -> list[str]:

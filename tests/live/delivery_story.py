@@ -47,16 +47,20 @@ class Story(Operator):
         variables = dict(zip(("ETCDCTL_USER", "ETCDCTL_PASSWORD"), login, strict=True))
         return self._connect(self.stack).run("get", KEY, **variables).returncode == 0
 
-    def update(self, *, reloads=False, **edit):
-        """Apply an edit that must reset no connection, and leave nothing to do by hand."""
+    def update(self, *, reloads=False, ends_login=False, **edit):
+        """Apply an edit that must leave nothing to do by hand.
+
+        It must reset no connection either, unless it `ends_login`, which closes them all.
+        """
         before, began = self.pair.reloads(), time.monotonic()
         with ExitStack() as watching:
-            for number in self.pair.numbers:
+            for number in () if ends_login else self.pair.numbers:
                 members = self._applied["inventory"]["etcd"]["hosts"]
                 watching.enter_context(without_resets(self.pair.lab, number, members))
             output = self.up(**edit)
         print(f"{edit}, {time.monotonic() - began:.0f} s:{output.rpartition('Diagnostics:')[2]}")
         assert not HAND_WORK.findall(output.partition("\nOutputs:")[0]), output
+        assert "may still be open" not in output, output
 
         def have_reloaded():
             return [new > old for new, old in zip(self.pair.reloads(), before, strict=True)]
@@ -69,7 +73,7 @@ class Story(Operator):
     def change_password(self):
         former, users = self.login, self.users
         self._raise("password_generation")
-        self.update(reloads=True)
+        self.update(reloads=True, ends_login=True)
         self.assert_replaced(former)
         assert self.users == users
 
@@ -77,7 +81,7 @@ class Story(Operator):
         former, paths = self.login, self.read(value_command("cert"))
         edit = self.renamed()
         (self.client,) = edit["etcd_clients"].keys() - self.clients.keys()
-        self.update(reloads=True, **edit)
+        self.update(reloads=True, ends_login=True, **edit)
         self.assert_replaced(former)
         assert self.read(value_command("cert")) == paths
 

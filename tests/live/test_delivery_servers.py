@@ -37,7 +37,7 @@ def outlast_a_full_disk(story):
         assert story.is_accepted(former)
         assert story.findings()
         pair.restart_in_a_pause()
-    story.update(reloads=True)
+    story.update(reloads=True, ends_login=True)
     story.assert_replaced(former)
     assert story.users == {"root", story.client}
     assert story.findings() == []
@@ -106,7 +106,7 @@ def test_members_that_run_patroni_vip_manager_and_another_client(
         assert "warning: client vip-main" in story.output
 
         clients["vip-main"]["restart"] = True
-        story.update(etcd_clients=clients)
+        story.update(ends_login=True, etcd_clients=clients)
         assert not running("vip-manager") & managers
         managers = running("vip-manager")
         story.change_nothing()

@@ -1,8 +1,6 @@
-"""Access that is taken away stays away, and the advised edit ends the watches that were open."""
+"""Access that is taken away stays away, also for the watches that were open."""
 
 import contextlib
-import re
-import subprocess
 
 import pytest
 
@@ -12,74 +10,143 @@ from dev.waiting import eventually
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from tests.live.cert_logins import TOOL, assert_cannot_connect, client_of
 from tests.live.conftest import inventory
+from tests.live.patroni_pair import client_with_hosts, pair, same_primary, start_with_hosts
 from tests.live.runs import words
+from tests.live.watches import assert_ends, deliver, watch_gateway, watching
 
-__all__ = ["client_of"]
+__all__ = ["client_of", "pair"]
 
-pytestmark = [pytest.mark.feature("revocation"), pytest.mark.slow]
-
+pytestmark = pytest.mark.feature("revocation")
 
 WITH_PASSWORD = TOOL | {"login": "password"}
+REVOKED = {"cert_generation": 2, "revoked": [1]}
+OLD_KERNEL = """\
+[Service]
+CapabilityBoundingSet=~CAP_NET_ADMIN
+SystemCallFilter=~pidfd_getfd
+SystemCallErrorNumber=ENOSYS
+"""
+"""With this drop-in for sshd, our commands can neither destroy a socket nor copy a descriptor."""
 
 
-@contextlib.contextmanager
-def watching(client, file):
-    with file.open("w") as output:
-        argv = [client.program, "watch", "/tool/a"]
-        # Another member may not know a new token yet, and etcdctl does not repeat a watch.
-        environment = {**client.environment, "ETCDCTL_ENDPOINTS": client.endpoints[0]}
-        watch = subprocess.Popen(argv, env=environment, stdout=output, stderr=output)
-    try:
-        yield file
-    finally:
-        watch.kill()
-        watch.wait()
-
-
-def deliver(root, value, files):
-    """Write a value until all these watches have printed it."""
-
-    def is_delivered():
-        root("put", "/tool/a", value)
-        return all(value in file.read_text() for file in files)
-
-    def printed():
-        return str({file.name: file.read_text()[-300:] for file in files})
-
-    eventually(f"each watch prints {value}", is_delivered, 120, pause=0.2, details=printed)
-
-
-def test_open_watches_deliver_until_the_advised_edit(nodes, project, connect, client_of, tmp_path):
+def test_a_removal_ends_the_open_watches(nodes, project, connect, client_of, tmp_path):
     clients = dict.fromkeys(("stays", "removed", "revoked", "restricted"), TOOL)
     clients |= dict.fromkeys(("removed-user", "password"), WITH_PASSWORD)
     stack = project.stack(inventory(nodes, 3, etcd_cert_logins=True, etcd_clients=clients))
     stack.up()
-    root = connect(stack)
+    root, running = connect(stack), processes(nodes, 3)
+    logins = {name: client_of(stack, name) for name in clients}
+    gateway, thread = watch_gateway(logins["removed-user"], tmp_path / "gateway.log", member=2)
     with contextlib.ExitStack() as watches:
         staying, *others = (
-            watches.enter_context(watching(client_of(stack, name), tmp_path / f"{name}.log"))
-            for name in clients
+            watches.enter_context(watching(client, tmp_path / f"{name}.log", index % 3))
+            for index, (name, client) in enumerate(logins.items())
         )
-        deliver(root, "with-access", [staying, *others])
+        deliver(root, "with-access", [staying, gateway, *others])
         edited = {
             "stays": TOOL,
-            "revoked": TOOL | {"cert_generation": 2, "revoked": [1]},
+            "revoked": TOOL | REVOKED,
             "restricted": TOOL | {"prefix": "/other/"},
             "password": WITH_PASSWORD | {"password_generation": 2},
         }
         stack.edit(etcd_clients=edited)
-        name, value = re.search(r"That edit is (\w+): (\d+)", words(stack.up())).groups()
-        deliver(root, "without-access", [staying, *others])
-
-        running = processes(nodes, 3)
-        stack.edit(**{name: int(value)})
-        stack.up()
-        assert all(old != new for old, new in zip(running, processes(nodes, 3), strict=True))
-        deliver(root, "after-restart", [staying])
-        assert stack.status().status == 0
-        assert [file.name for file in others if "after-restart" in file.read_text()] == []
+        assert "may still be open" not in words(stack.up())
+        deliver(root, "without-access", [staying])
+        assert [e.name for e in (gateway, *others) if "without-access" in e.read_text()] == []
+    assert_ends(thread)
+    assert processes(nodes, 3) == running
 
 
+@pytest.mark.slow
+def test_an_interrupted_removal_and_a_pruned_user_lose_their_watches(
+    nodes, project, connect, client_of, tmp_path
+):
+    clients = dict.fromkeys(("first", "second"), WITH_PASSWORD)
+    stack = project.stack(inventory(nodes, 3, etcd_clients=clients, etcd_unmanaged_access="remove"))
+    stack.up()
+    root, running, second = connect(stack), processes(nodes, 3), client_of(stack, "second")
+    file, thread = watch_gateway(client_of(stack, "first"), tmp_path / "first.log", member=2)
+    deliver(root, "with-access", [file])
+
+    # A member that has not applied the removal must not let the watch be resumed.
+    shell(nodes, FIRST + 2, "systemctl kill --signal STOP etcd")
+    stack.edit(etcd_clients={"second": WITH_PASSWORD})
+    stack.kill_up_when("removed unmanaged user first")
+    eventually(
+        "the end of the agent",
+        lambda: not shell(nodes, FIRST + 2, "pgrep -f 'disconnec[t] --cluster'", check=False),
+    )
+    shell(nodes, FIRST + 2, "systemctl kill --signal CONT etcd")
+    deliver(root, "interrupted", [file])
+    assert "watches of removed access may still be open" in words(stack.patient.status())
+    assert "may still be open on etcd-1, etcd-2 and etcd-3" in words(stack.save_plan())
+    stack.up()
+    assert_ends(thread)
+
+    root("user", "add", "stranger:secret")
+    root("user", "grant-role", "stranger", "second")
+    second.environment.update(ETCDCTL_USER="stranger", ETCDCTL_PASSWORD="secret")
+    file, thread = watch_gateway(second, tmp_path / "stranger.log")
+    deliver(root, "unmanaged", [file])
+    stack.edit(etcd_users={"new": {"roles": []}})
+    stack.up()
+    assert_ends(thread)
+    assert processes(nodes, 3) == running
+    assert "may still be open" not in words(stack.preview("--expect-no-changes"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("size", [1, 3])
+def test_patroni_keeps_its_primary_when_its_connections_are_closed(
+    pair, nodes, project, client_of, tmp_path, size
+):
+    stack = start_with_hosts(project, pair, size, failsafe_mode=False)
+    patroni, running = {"pg-main": client_with_hosts(pair)}, processes(nodes, size)
+    stack.edit(etcd_clients=patroni | {"tool": WITH_PASSWORD})
+    stack.up()
+    edits = (
+        patroni | {"tool": WITH_PASSWORD | REVOKED},
+        {"pg-main": patroni["pg-main"] | {"password_generation": 2} | REVOKED},
+    )
+    with same_primary(pair):
+        for clients in edits:
+            _, thread = watch_gateway(client_of(stack, "tool"), tmp_path / "tool.log", size - 1)
+            stack.edit(etcd_clients=clients)
+            assert "may still be open" not in words(stack.up())
+            assert_ends(thread)
+    assert "watchprefix failed" in pair.journals(200)
+    assert processes(nodes, size) == running
+
+
+@pytest.mark.slow
+def test_a_restart_that_could_demote_stays_pending(pair, nodes, project, client_of, tmp_path):
+    stack = start_with_hosts(project, pair, 1, failsafe_mode=False)
+    patroni, running = {"pg-main": client_with_hosts(pair)}, processes(nodes, 1)
+    stack.edit(etcd_clients=patroni | {"tool": WITH_PASSWORD})
+    stack.up()
+    tool, directory = client_of(stack, "tool"), "/etc/systemd/system/ssh.service.d"
+    script = f"mkdir -p {directory}; cat >{directory}/old-kernel.conf; systemctl daemon-reload"
+    shell(nodes, FIRST, f"{script}; systemctl restart ssh", stdin=OLD_KERNEL)
+    with same_primary(pair):
+        _, thread = watch_gateway(tool, tmp_path / "tool.log")
+        stack.edit(etcd_clients=patroni)
+        assert "the restart stays pending: etcd has no quorum while" in words(stack.up())
+        assert_cannot_connect(tool)
+        assert (thread.is_alive(), processes(nodes, 1)) == (True, running)
+        status = stack.patient.status()
+        assert (status.status, "its restart is pending" in words(status)) == (1, True)
+        assert "a restart of etcd-1 is pending" in words(stack.preview())
+
+        pair.patronictl("pause", "--wait")
+        assert "restarted etcd-1 to end the watches" in words(stack.up())
+        assert_ends(thread)
+        pair.wait_for_contact()
+        pair.patronictl("resume", "--wait")
+    assert processes(nodes, 1) != running
+    assert "is pending" not in words(stack.preview("--expect-no-changes"))
+
+
+@pytest.mark.slow
 def test_a_removal_reaches_members_that_were_down_or_join_later(nodes, project, client_of):
     variables = {"etcd_cert_logins": True, "etcd_clients": {"tool": TOOL}}
     stack = project.stack(inventory(nodes, 3, **variables))
@@ -111,6 +178,7 @@ def test_a_removal_reaches_members_that_were_down_or_join_later(nodes, project, 
     stack.preview("--expect-no-changes")
 
 
+@pytest.mark.slow
 def test_a_refused_destroy_and_a_targeted_removal_forget_no_certificate(nodes, project, client_of):
     clients = {"tool": TOOL, "gone": TOOL}
     variables = {"etcd_cert_logins": True, "etcd_clients": clients, "etcd_safeguard": False}

@@ -94,7 +94,7 @@ def test_a_warning_stays_once_and_only_when_its_step_ran(nodes, project, connect
     text = at_the_end(stack, WITHOUT_HOOKS)
     assert text.count(STRANGER) == 1
     assert text.count("unmanaged: user stranger") == 1
-    assert text.count(f"warning: {nodes.address(0)}: role c was removed from: stranger") == 1
+    assert text.count("warning: etcd: role c was removed from: stranger") == 1
 
     stack.edit(etcd_roles={"a": READ})
     text = at_the_end(stack, f"{CLI} up --yes --skip-preview")

@@ -103,7 +103,7 @@ class Rollout:
         return self._session
 
     def do(self, state: NodeState) -> None:
-        """Restart the member if its files changed. Raises Refusal."""
+        """Restart the member for changed files, or for `--started`. Raises Refusal."""
         name, paths = self.instance.name, self.paths
         self._compare_files(state)
         require_peer_names(paths, state)
@@ -115,7 +115,9 @@ class Rollout:
         if self._waits_for_new_ca(state):
             return
         state = node_state.read(paths)
-        if software.is_linked(paths, self.version) and start.is_up_to_date(paths, state):
+        is_due = self.run.options.started == int(state.started_at)
+        is_linked = software.is_linked(paths, self.version)
+        if is_linked and start.is_up_to_date(paths, state) and not is_due:
             readiness.await_member(self.run, self.instance, self.client, self.run.waits.start)
             self.instance = peer_port.finish_change(self.instance, self._session)
             # Record the join and the peers even without a restart here, since a boot or an

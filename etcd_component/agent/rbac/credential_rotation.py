@@ -17,6 +17,7 @@ from etcd_component.agent.rbac.roles_and_users import (
     accepts_login,
     apply_steps,
     log_in,
+    remove_role,
     set_user,
     validate_name,
 )
@@ -71,7 +72,9 @@ def retire(run: Run[RetireOptions]) -> None:
         set_user(session, login, _roles(session, login["name"]))
     interim = interim_users(list_users_and_roles(session).users)
     users += (name for name in interim if lasting_user(name) in options.interims)
-    apply_steps(session, [*map(decide.drop_user, users), *map(decide.drop_role, roles)])
+    apply_steps(session, map(decide.drop_user, users))
+    for name in roles:
+        remove_role(session, name)
     say("the former logins are retired")
 
 

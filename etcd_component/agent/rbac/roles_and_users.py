@@ -10,7 +10,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.clients import OPEN_WATCHES, unmanaged_advice
+from etcd_component.advice.clients import unmanaged_advice
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
@@ -33,7 +33,8 @@ from etcd_component.shared.access.names import Names
 from etcd_component.shared.access.permissions import merge_grants, parse_permissions
 from etcd_component.shared.adoption import found
 from etcd_component.shared.io.files import atomic_write
-from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
+from etcd_component.shared.io.output import Refusal, doing, note_event, refuse, refusing, say, warn
+from etcd_component.shared.protocol.result import ACCESS_REMOVED
 from etcd_component.shared.protocol.sections import join_sections
 
 if TYPE_CHECKING:
@@ -74,6 +75,8 @@ def declare(run: Run[DeclareOptions]) -> None:
             say(f"user {name} keeps its password {_UNTIL}")
     if not changed:
         say("roles and users are up to date")
+    elif options.repair:
+        note_event(ACCESS_REMOVED)  # The repair may have undone a grant or a password set by hand.
     _handle_unmanaged(run, node_state.read(run.paths), session, hold)
 
 
@@ -84,9 +87,14 @@ def drop_role(run: Run[AccountOptions]) -> None:
         say(f"role {name} stays {_UNTIL}")
         return
     log_in(run, session)
+    remove_role(session, name)
+    say(f"role {name} is removed")
+
+
+def remove_role(session: Session, name: str) -> None:
+    """Delete a role, and warn if users still had it. Raises Refusal."""
     holders = _users_with_role(session, name)
     apply_steps(session, [decide.drop_role(name)])
-    say(f"role {name} is removed")
     if holders:
         warn(f"role {name} was removed from: {', '.join(holders)}")
 
@@ -124,7 +132,7 @@ def _handle_unmanaged(
     elif options.remove:
         users = [decide.drop_user(name) for name in more.users]
         apply_steps(session, [*users, *(decide.drop_role(name) for name in more.roles)])
-        say(Text("unmanaged users lose their access, but {watches}", watches=OPEN_WATCHES))
+        note_event(ACCESS_REMOVED)
         say(f"removed unmanaged {more}")
     else:
         adoption = state.adoption

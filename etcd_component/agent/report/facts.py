@@ -134,6 +134,7 @@ def _with_files(facts: Facts, paths: Paths, state: NodeState) -> Facts:
         # answered.
         stage=state.stage(holds_member=state.has_joined),
         under_way=tuple(sorted(operation.value for operation in state.under_way)),
+        started=int(state.started_at),
         rejoin=state.rejoin_done,
         restored=state.restore_done,
         is_stopped_for_restore=state.is_stopped_for_restore,

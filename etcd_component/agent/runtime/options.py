@@ -167,6 +167,13 @@ class RolloutOptions(VersionOptions):
 
     to: Annotated[str, "the fingerprint of the declared files"] = ""
     move: Annotated[int, "the number of the member's last move; only for the result"] = 0
+    started: Annotated[int, "also restart an etcd that has run since this time"] = -1
+
+
+class DisconnectOptions(NodeOptions):
+    """The options of `disconnect`."""
+
+    started: Annotated[int, "act only on an etcd that has run since this time; 0 for any"] = 0
 
 
 class LeaderOptions(NodeOptions):

@@ -14,7 +14,7 @@ import time
 from pathlib import Path
 
 from etcd_component.advice import codes
-from etcd_component.shared.io.files import PRIVATE, remove, remove_if_empty
+from etcd_component.shared.io.files import PRIVATE, link_target, remove, remove_if_empty
 from etcd_component.shared.io.output import progress, refuse
 
 BACKUP = "backup-{cluster}"
@@ -86,6 +86,17 @@ def forget_if_free(directory: Path, name: str) -> None:
 def descriptors() -> tuple[int, ...]:
     """Return the descriptors of the held locks, for children to inherit."""
     return tuple(_held.values())
+
+
+def list_users(proc: Path, directory: Path) -> list[int]:
+    """Return the IDs of the processes that hold a lock in `directory`, or wait for one."""
+    users = []
+    for process in proc.glob("[0-9]*"):
+        with contextlib.suppress(OSError):  # The process has ended.
+            opened = map(link_target, (process / "fd").iterdir())
+            if any(each.startswith(f"{directory}/locks/") for each in opened):
+                users.append(int(process.name))
+    return users
 
 
 def _lock_if_free(descriptor: int) -> bool:

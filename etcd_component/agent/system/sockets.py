@@ -5,16 +5,21 @@ Running `ss` itself would be too slow to reset a connection during its TLS hands
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import os
 import socket
 import struct
 from typing import NamedTuple
 
+from etcd_component.agent.system import host
+
 _NETLINK_SOCK_DIAG = 4
 _ERROR, _DONE, _LIST, _DESTROY = 2, 3, 20, 21
 _REQUEST, _ACK, _DUMP = 0x1, 0x4, 0x300
 _ESTABLISHED = 1 << 1
+_PIDFD_OPEN, _PIDFD_GETFD = 434, 438
+"""The numbers of these system calls, which are the same on x86_64 and arm64."""
 _HEADER = struct.Struct("=IHH8x")
 
 
@@ -50,6 +55,50 @@ def reset(end: Socket) -> bool:
             return False
         raise
     return True
+
+
+def descriptors_of(pid: int) -> dict[int, int]:
+    """Return the descriptors of a process's sockets by inode. Raises OSError.
+
+    A descriptor that is closed meanwhile is left out, and so are all if the process ends.
+    """
+    found, prefix = {}, "socket:["
+    with contextlib.suppress(FileNotFoundError):
+        for each in (host.PROC / f"{pid}/fd").iterdir():
+            with contextlib.suppress(FileNotFoundError):
+                if (target := str(each.readlink())).startswith(prefix):
+                    found[int(target[len(prefix) : -1])] = int(each.name)
+    return found
+
+
+def shut_down(pid: int, descriptor: int, end: Socket) -> None:
+    """End another process's connection through a copy of its descriptor, where `reset` fails.
+
+    Raises OSError, as before Linux 5.6, or if root may not trace processes.
+    """
+    with contextlib.ExitStack() as opened:
+        try:
+            process = _open_by_system_call(opened, _PIDFD_OPEN, pid, 0)
+            copy = _open_by_system_call(opened, _PIDFD_GETFD, process, descriptor, 0)
+            # The connection may have ended, and its descriptor may be another one's by now.
+            if os.fstat(copy).st_ino == end.inode:
+                with socket.socket(fileno=os.dup(copy)) as connection:
+                    connection.shutdown(socket.SHUT_RDWR)
+        except OSError as error:
+            if error.errno not in {errno.ESRCH, errno.EBADF, errno.ENOTCONN}:
+                raise
+
+
+def _open_by_system_call(opened: contextlib.ExitStack, *arguments: int) -> int:
+    try:
+        import ctypes
+    except ImportError:
+        raise OSError(errno.ENOSYS, "Python lacks the module ctypes") from None
+    descriptor = int(ctypes.CDLL(None, use_errno=True).syscall(*map(ctypes.c_long, arguments)))
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    opened.callback(os.close, descriptor)
+    return descriptor
 
 
 def _decode(record: bytes) -> Socket:

@@ -49,15 +49,16 @@ def build_plan(plan: ClusterPlan) -> Iterator[ClientNeed]:
         yield ClientNeed(need, users, clients, kinds, delivered, by_hand)
 
 
-def ends_only_passwords(plan: ClusterPlan) -> bool:
-    """Return whether old passwords are the only access that the update may take away."""
-    needs = {each.need for each in plan.client_needs}
-    return not _takes_access(plan, needs - {table.PASSWORD, table.ROOT_PASSWORD})
-
-
 def _takes_access(plan: ClusterPlan, needs: set[table.Need]) -> bool:
+    if plan.mode is Mode.CREATE:
+        return False
+    # A connection of a revoked certificate would get the rights of a login that is declared again.
+    returning = {*plan.access.cert_logins.beginning} & {*plan.previous.pki.revocations.ended}
     return bool(
-        needs & table.TAKE_ACCESS_AWAY or plan.access.restricts_roles or plan.pki.revocations.added
+        needs & table.TAKE_ACCESS_AWAY
+        or plan.access.restricts_roles
+        or plan.pki.revocations.added
+        or returning
     )
 
 
@@ -175,9 +176,6 @@ def _user_needs(plan: ClusterPlan) -> Iterator[_Found]:
 def _cert_login_needs(plan: ClusterPlan) -> Iterator[_Found]:
     """Yield the needs that warn of a former certificate that may still be able to log in."""
     logins, revocations = plan.access.cert_logins, plan.pki.revocations
-    ended_before = plan.previous.pki.revocations.ended
-    if returning := [name for name in logins.beginning if name in ended_before]:
-        yield table.RETURNING_LOGIN, returning
     clients = {each.name for each in plan.cluster.settings.clients if each.login == "certificate"}
     revoked = {label.partition(":")[0] for label in revocations.added} & clients
     concerned = {*logins.beginning, *revoked, *logins.ending}

@@ -1,10 +1,14 @@
 """Values for what an update does to users, roles and logins, and what it asks of clients."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
 from etcd_component.advice.clients import Need
 from etcd_component.model import Authority, Client
+from etcd_component.shared.access.names import Names
+from etcd_component.state.records.disconnects import UNTRIED, Disconnects
+
+__all__ = ["UNTRIED", "Disconnects"]
 
 
 class AccessEntry(NamedTuple):
@@ -79,6 +83,18 @@ class AccessPlan:
     """`etcd_unmanaged_access` changes, which turns the removal of unmanaged users on or off."""
     has_changes: bool
     """A user, a role, a password's generation or `etcd_unmanaged_access` changes."""
+
+
+@dataclass(frozen=True, slots=True)
+class DisconnectPlan:
+    """The closing of the clients' connections that follows the steps, if access was taken away."""
+
+    owed: Disconnects = field(default_factory=Disconnects)
+    """What is pending after the steps, from this update's edit or from earlier ones."""
+    removed: Names = field(default_factory=Names)
+    """The users and roles to delete first."""
+    may_grow: bool = False
+    """Whether a step or the delivery may take access away that the edit does not name."""
 
 
 @dataclass(frozen=True, slots=True)

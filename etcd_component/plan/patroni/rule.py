@@ -9,7 +9,7 @@ it does only the work that brings back a member or a login, and then fails. An e
 Patroni off whenever it is applied is refused earlier, by `demotions`.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
@@ -17,6 +17,7 @@ from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.plan import recovery
+from etcd_component.plan.access import disconnects
 from etcd_component.plan.delivery import reachability_problems, stored_logins, tokens
 from etcd_component.plan.delivery.types import Deferral
 from etcd_component.plan.engine.review_scope import advise_on_other_clusters
@@ -32,6 +33,7 @@ from etcd_component.text.words import join_words
 
 _NEXT_LINE = ".\n  "
 _WITHOUT_PLAN = "To do only the steps that are safe for Patroni first, update without `--plan`"
+_Source = Callable[[StackPlan, ClusterPlan, recovery.ClassifiedSteps], Iterator[Objection]]
 _SOURCES = (
     unread_keys.objections,
     outages.objections,
@@ -95,21 +97,40 @@ def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
         yield from outages.warn_of_cure(stack, plan)
         yield from outages.remind_of_pause(stack, plan)
         yield from stored_logins.warnings(stack, plan)
+    yield from disconnects.warn_of_pending(stack)
 
 
-def _find_objections(stack: StackPlan, plan: ClusterPlan) -> list[Objection]:
+def object_to_disconnect(stack: StackPlan, plan: ClusterPlan, *, restarts: bool) -> str:
+    """Return why the members may not end Patroni's connections, with the ways out; else empty.
+
+    `stack` must have all members as pending restarts. Without `restarts`, they keep serving, so
+    that only a login that fails can cut Patroni off.
+    """
+    found = _find_blocking(stack, plan, _SOURCES if restarts else [stored_logins.objections])
+    if not found:
+        return ""
+    reasons = join("; ", (each.text for each in found))
+    again = Remedy("Then run {up} again", up=UP)
+    return join(_NEXT_LINE, [reasons, _ways_out(stack, plan, found), again])
+
+
+def _find_objections(
+    stack: StackPlan, plan: ClusterPlan, sources: Sequence[_Source] = _SOURCES
+) -> list[Objection]:
     if not stack.run.may_update(plan.cluster.name):
         return []
     steps = recovery.classify(stack, plan)
-    return [each for source in _SOURCES for each in source(stack, plan, steps)]
+    return [each for source in sources for each in source(stack, plan, steps)]
 
 
-def _find_blocking(stack: StackPlan, plan: ClusterPlan) -> list[Objection]:
+def _find_blocking(
+    stack: StackPlan, plan: ClusterPlan, sources: Sequence[_Source] = _SOURCES
+) -> list[Objection]:
     """Return the objections, each with only the scopes whose demotion is not accepted."""
     accepted = plan.cluster.settings.accept_demotion
     narrowed = (
         replace(each, scopes=[s for s in each.scopes if not is_accepted(s.prefix, accepted)])
-        for each in _find_objections(stack, plan)
+        for each in _find_objections(stack, plan, sources)
     )
     return [each for each in narrowed if each.scopes]
 

@@ -13,7 +13,6 @@ from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
 from etcd_component.advice.remedy import mention
 from etcd_component.advice.text import Text, join
 from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
-from etcd_component.plan.access.client_needs import ends_only_passwords
 from etcd_component.plan.access.types import ClientNeed
 from etcd_component.plan.delivery.verification import scopes_of
 from etcd_component.plan.observations import PatroniView
@@ -58,8 +57,8 @@ def notices(
         if is_preview and plan.restore and need is table.SOME_ENDPOINTS:
             # New endpoints can wait until the outage is over, so only the update mentions them.
             continue
-        if need is table.LOST_ACCESS and ends_only_passwords(plan):
-            found[place] = Notice(need, f"Cluster {plan.cluster.name}: {table.AFTER_LEAK}.", "")
+        if need is table.LOST_ACCESS:
+            found[place] = Notice(need, f"Cluster {plan.cluster.name}: {table.RECONNECT}.", "")
             continue
         may_demote = need in table.MAY_DEMOTE and table.PATRONI in each.kinds
         is_settled = (is_judged and may_demote) or _runs_fixed_patroni(plan, each, seen)
@@ -115,9 +114,6 @@ def _notice(
         later.append(f"  The update itself delivers the files of {join_words(delivered)}.")
     if need.changes_files and (copied := {*asked.clients} - {*delivered}):
         later += _file_commands(plan, copied, commands)
-    if need in {table.LOST_ACCESS, table.RETURNING_LOGIN}:
-        count = plan.cluster.settings.snapshot_count + 1
-        later.append(Text("  That edit is {etcd_snapshot_count:{count}}.", count=count))
     head = Text(
         "Clients of cluster {name}: {edit}{users}.",
         name=plan.cluster.name,

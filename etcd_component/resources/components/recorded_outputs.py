@@ -6,6 +6,7 @@ import pulumi
 
 from etcd_component.advice.terms import Terms
 from etcd_component.model import deprecated, resource_names
+from etcd_component.plan.access.types import DisconnectPlan
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine.placeholders import mask, mask_derived
 from etcd_component.resources.steps import rotation_record
@@ -25,6 +26,8 @@ def recorded_outputs(children: ClusterResources, *, protect: bool, retain: bool)
         "backup_key": key and pulumi.Output.secret(mask([key.recipient, key.identity])),
         "options": _options(plan, protect=protect, retain=retain),
     }
+    if plan.disconnects != DisconnectPlan():
+        outputs["disconnects"] = children.disconnects
     if plan.previous.has_former_outputs:
         outputs[deprecated.SHAPE] = deprecated.RELEASE
     if model.terms is Terms.ARGUMENTS:

@@ -64,6 +64,8 @@ class Deliveries:
 
     A delivery that runs in parallel with Pulumi's deletions resolves the Output when it starts.
     """
+    has_released = False
+    """Whether the delivery has ended access that a hold kept valid. Read it after `done`."""
 
     def __init__(
         self,
@@ -234,6 +236,7 @@ class Deliveries:
         def run_and_report() -> None:
             with self._warn_on_crash():
                 procedure.run()
+            self.has_released |= procedure.has_released
             if procedure.has_acted or procedure.deployer.has_acted:
                 run.current().has_acted = True
             self._report(procedure)

@@ -94,6 +94,8 @@ class Procedure:
         """The held users whose former logins have ended, although their rotation stays open."""
         self.has_acted = False
         """Whether etcd was asked to change a login or to revoke a certificate."""
+        self.has_released = False
+        """Whether etcd was asked to end a former password, login or certificate."""
         self._clients = {each.name: each for each in goal.plan.clients}
         self._in_etcd: dict[str, str] = {}
         """The password that etcd accepts for each held user, or "" if no known one works."""
@@ -200,6 +202,7 @@ class Procedure:
         passwords = self._declared_passwords(name for name in interim if not self.obstacles[name])
         if not passwords:
             return []
+        self.has_released = True
         try:
             self.site.access.set_passwords(passwords)
         except InspectionError as error:
@@ -225,7 +228,7 @@ class Procedure:
         staying = tuple(each for each in rotations if each not in ending)
         hold = CredentialRotations(ending).hold - CredentialRotations(staying).hold
         passwords = self._declared_passwords(self.goal.passwords.keys() & {*hold.users})
-        self.has_acted = True
+        self.has_acted = self.has_released = True
         try:
             self.site.access.release(hold, passwords)
         except InspectionError as error:

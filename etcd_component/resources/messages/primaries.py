@@ -17,7 +17,6 @@ from typing import Any, NamedTuple
 
 import pulumi
 
-from etcd_component.advice import clients
 from etcd_component.advice.message import FAILS_WHEN_APPLIED, Rank
 from etcd_component.advice.text import join
 from etcd_component.model import Cluster
@@ -90,10 +89,8 @@ def report(
             waits = bool(known[0]) or current.may_affect_clients(plan)
             after, stopped = _read_again(before, updated, waits=waits)
             text, is_warning = compare_primaries(updated.name, before, after, stopped)
-            if is_package and not is_warning and _deletes_later(plan):
-                text = describe_unproven(
-                    updated.name, "users and members are removed after its last look"
-                )
+            if is_package and not is_warning and plan.deletes_instances:
+                text = describe_unproven(updated.name, "members are removed after its last look")
             lines = text, advise_on_new_voters(plan, before, joined, time.time())
             accepted = plan.cluster.settings.accept_demotion
             lost = find_lost_primaries(before, after, stopped, accepted)
@@ -112,11 +109,6 @@ def report(
     pulumi.Output.all(ordering.find_unfinished(steps).apply(len), finished, *credentials).apply(
         prepare
     )
-
-
-def _deletes_later(plan: ClusterPlan) -> bool:
-    takes_access = any(each.need == clients.LOST_ACCESS for each in plan.client_needs)
-    return plan.deletes_instances or takes_access
 
 
 def updated_cluster(

@@ -19,7 +19,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster
 from etcd_component.model.login import Transport
 from etcd_component.observe import edit
-from etcd_component.observe.clients import known_members, scopes
+from etcd_component.observe.clients import known_members, reconnects, scopes
 from etcd_component.observe.clients.client_servers import PreviewLook
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
@@ -213,6 +213,7 @@ class UpdateReview:
             ready_for_tls_change=Evidence(self._plan, plan).proven_scopes(),
             guarded_removal=observation.prepare_removal_check(self._plan, plan),
             is_recovery=is_recovery(self._plan, plan),
+            object_to_disconnect=partial(reconnects.find_objection, self._plan, plan),
         )
 
     def _describe(self, plan: StackPlan) -> None:

@@ -40,6 +40,8 @@ class PatroniBaseline:
     """
     is_recovery: bool = False
     """Whether the update is a recovery, which does not fail for a lost or changed primary."""
+    object_to_disconnect: Callable[[bool], str] = lambda _: ""
+    """A function that asks why Patroni's connections may not end, with True by a restart."""
 
 
 @dataclass(frozen=True, slots=True, repr=False)

@@ -86,7 +86,9 @@ class ClusterResources:
         waited = wait_before_deletions(context, placed, after=steps)
         credentials = admin_credentials(context, certificates)
         self.settled = guard_removal(context, servers, credentials, waited)
-        self.deliveries = deliver_to_clients(context, servers, certificates, granted, placed, steps)
+        self.deliveries, self.disconnects = deliver_to_clients(
+            context, servers, certificates, granted, placed, steps
+        )
 
         self.plan, self.model, self.servers, self.steps = plan, plan.cluster, servers, steps
         self._set_outputs(context, certificates, granted)

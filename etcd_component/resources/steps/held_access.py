@@ -16,7 +16,7 @@ from etcd_component.remote_agent import calls
 from etcd_component.remote_agent.calls import Agent, CallAnswer, CallError
 from etcd_component.resources.steps.root_password import login_line
 from etcd_component.shared.access.hold import Hold
-from etcd_component.shared.access.names import excluding
+from etcd_component.shared.access.names import Names, excluding
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError
 
@@ -84,6 +84,12 @@ class HeldAccess:
 
         if ended and (errors := [*filter(None, for_each(fault, cluster.present))]):
             raise PartlyReleasedError(calls.summary(errors))
+
+    def remove(self, names: Names) -> CallAnswer | None:
+        """Delete these users and roles, and return the node's answer; None if there are none."""
+        named = {"--user": names.users, "--role": names.roles}
+        flags = [word for flag in named for name in named[flag] for word in (flag, name)]
+        return self._call_any_voter("retire", {}, flags) if names else None
 
     def _call_any_voter(
         self, command: str, passwords: Mapping[str, str], flags: Sequence[str] = ()

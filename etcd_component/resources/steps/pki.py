@@ -4,6 +4,7 @@ import base64
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from itertools import chain
+from typing import Any
 
 import pulumi
 import pulumi_tls as tls
@@ -18,6 +19,7 @@ from etcd_component.model import (
     resource_names,
     resource_types,
 )
+from etcd_component.plan.access.types import DisconnectPlan
 from etcd_component.plan.delivery.types import DeliveryPlan
 from etcd_component.plan.monitor.types import DeclaredMonitor
 from etcd_component.plan.pki.types import (
@@ -88,6 +90,7 @@ class Pki(pulumi.ComponentResource):
         cluster: Cluster,
         plan: PkiPlan,
         delivery: DeliveryPlan,
+        disconnects: DisconnectPlan,
         revoked: Sequence[pulumi.Output[list[Revoked]]],
         opts: pulumi.ResourceOptions,
     ) -> None:
@@ -132,6 +135,7 @@ class Pki(pulumi.ComponentResource):
                 "bundle": self.bundle,
                 "revocations": record,
                 **rotation_record.outputs(delivery, delivery.rotations),
+                **_disconnects(disconnects),
                 formats.FORMER_FILES: _former_files(plan.former_files),
             }
         )
@@ -286,6 +290,15 @@ _MONITOR_RENEW_DAYS = 400
 
 _RENEW = Text("raise {etcd_cert_generation}, or set {etcd_cert_renew_days} above the days left")
 _ROTATE = "renew or rotate the CA: see `etcd-cluster help certificates`"
+
+
+def _disconnects(plan: DisconnectPlan) -> dict[str, Any]:
+    """Return the output that makes the next update close connections if this one is interrupted."""
+    if not plan.owed.number:
+        return {}
+    # A password that the preview does not know may turn out to be unchanged.
+    is_unknown = plan.owed.pending and pulumi.runtime.is_dry_run()
+    return {"disconnects": pulumi.UNKNOWN if is_unknown else plan.owed.number}
 
 
 def _former_files(plan: FormerFilesPlan) -> object:

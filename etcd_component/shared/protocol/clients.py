@@ -1,6 +1,6 @@
-"""The modes and the answers of the agent's commands `renewals` and `handshakes`.
+"""The modes and the answers of the agent's commands `renewals`, `handshakes` and `disconnect`.
 
-Those commands watch whether clients, such as Patroni, can still use a member.
+The first two watch whether clients, such as Patroni, can still use a member.
 """
 
 from __future__ import annotations
@@ -43,3 +43,13 @@ class Handshakes:
     """The hosts that reconnected to this member at once after a DIVERT."""
     fault: str = ""
     """The reason why the node could not list or reset connections."""
+
+
+@dataclass(frozen=True)
+class Disconnected:
+    """The result of closing the connections of a member's clients."""
+
+    started: int
+    """When the member's etcd was started, by the node's clock."""
+    fault: str = ""
+    """The reason why the node cannot close connections, so that only a restart ends them."""

@@ -197,6 +197,8 @@ class Facts:
     """The warning about a firewall that limits the rate of SSH connections; empty without one."""
     hold: Hold = Hold()  # noqa: RUF009 - it is frozen
     """The retired logins and certificates that stay valid until clients use the new ones."""
+    started: int = 0
+    """When etcd was last started, in seconds since 1970; 0 if unknown."""
 
     @property
     def missing_disk(self) -> "Missing | None":

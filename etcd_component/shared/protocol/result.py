@@ -23,6 +23,8 @@ NOSPACE_ENDED = 'result v1: {"event": "nospace-ended"}'
 It is not a field of `Result`, because older releases refuse a state with an unknown field, whereas
 they skip such a line.
 """
+ACCESS_REMOVED = 'result v1: {"event": "access-removed"}'
+"""The line that a step prints if it may have taken away access that no edit has named."""
 _LINE = 3000
 """The most characters of JSON in one line. Pulumi's provider hangs at a line of 64 KiB."""
 

@@ -8,7 +8,7 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 
 from etcd_component.model import ROOT, resource_names, resource_types
-from etcd_component.state.decoding import credential_rotations
+from etcd_component.state.decoding import credential_rotations, disconnects
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.access import AccessRecord, Grants
 from etcd_component.state.values import json_object
@@ -34,6 +34,15 @@ def read(state: LastUpdate, cluster: str, present: Sequence[str]) -> AccessRecor
     applied = _passwords(state, resource_names.authentication(cluster)).get(ROOT, "")
     declared = resource_names.declared_access(cluster)
     generated = dict(_generated_passwords(state, cluster))
+    managed = {kind: dict(_managed_grants(state, cluster, kind)) for kind in ("user", "role")}
+    retained = frozenset(
+        (kind, name)
+        for kind, names in managed.items()
+        for name in names
+        if state.retains(
+            resource_types.CLUSTER, cluster, state.commands[f"{cluster}-{kind}-{name}"]
+        )
+    )
     return AccessRecord(
         prunes=declared in state.commands and state.commands[declared].result.remove,
         root_passwords=known,
@@ -47,8 +56,10 @@ def read(state: LastUpdate, cluster: str, present: Sequence[str]) -> AccessRecor
         applied_passwords={
             user: each for user, each in _passwords(state, declared).items() if user != ROOT
         },
-        managed={kind: dict(_managed_grants(state, cluster, kind)) for kind in ("user", "role")},
+        managed=managed,
+        retained=retained,
         rotations=credential_rotations.read(state, cluster),
+        disconnects=disconnects.read(state, cluster, present),
     )
 
 

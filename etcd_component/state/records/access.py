@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from etcd_component.state.records.credential_rotation import CredentialRotations
+from etcd_component.state.records.disconnects import Disconnects
 
 Grants = list[str] | list[list[str]]
 """The roles of a user, or the permissions of a role as `render.access.permission_words`."""
@@ -50,7 +51,10 @@ class AccessRecord:
     if they cannot be decrypted. The grants come from those steps, because after an interrupted
     update the cluster's outputs may list other users and roles than etcd has.
     """
+    retained: frozenset[tuple[str, str]] = frozenset()
+    """The kind and name of each managed user and role that `retain_on_delete` keeps in etcd."""
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
+    disconnects: Disconnects = field(default_factory=Disconnects)
 
     @property
     def working_passwords(self) -> dict[str, str]:

@@ -165,6 +165,8 @@ class DesiredCluster:
     hosted: tuple[HostedClient, ...] = field(default=(), repr=False)
     """The clients with `hosts`, which are the servers to which an update writes their files."""
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
+    pending_disconnects: Mapping[str, int] = field(default_factory=dict)
+    """The members that may have connections from before a removal; see `Disconnects.pending`."""
 
     @property
     def client_kinds(self) -> frozenset[str]:
@@ -297,6 +299,7 @@ def build_if_formed(record: ClusterRecord) -> DesiredCluster | None:
         outdated_files=former_files.find_outdated(record),
         hosted=tuple(hosted_clients(record)),
         rotations=record.access.rotations,
+        pending_disconnects=record.access.disconnects.pending,
         restored=record.restored,
         restoring=record.restoring,
         former_outputs=record.has_former_outputs,

@@ -26,6 +26,7 @@ from etcd_component.status.findings.members.health import member_findings
 from etcd_component.status.findings.members.lost_writes import lost_write_findings
 from etcd_component.status.findings.members.no_answer import limit_findings
 from etcd_component.status.findings.members.unrecorded import unrecorded_findings
+from etcd_component.status.findings.nodes.disconnects import disconnect_findings
 from etcd_component.status.findings.operations.restores import restore_findings
 from etcd_component.status.findings.operations.unfinished import (
     adoption_findings,
@@ -109,6 +110,7 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[StatusFinding]], ...]
         member_findings,
         ca_expiry_findings,
         unrecorded_findings,
+        disconnect_findings,
         backup_findings,
         future_findings,
         defrag_findings,

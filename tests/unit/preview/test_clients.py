@@ -6,7 +6,6 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.advice import clients as table
-from etcd_component.advice.text import render_for_arguments
 from etcd_component.cli.terminal import wrap_line
 from etcd_component.model import Backup, Client, Permission, Restore, Role, User
 from etcd_component.model.adoption import Adoption
@@ -161,8 +160,8 @@ def test_an_edit_has_its_rows(edit):
 def test_every_row_is_in_the_table_and_has_an_edit():
     rows = {each for each in vars(table).values() if isinstance(each, table.Need)}
     assert rows == {*table.TABLE}
-    # These take several updates: see tests/unit/plan/pki/test_revocations.py.
-    rows -= {table.RETURNING_LOGIN, table.UNKNOWN_CERTIFICATES}
+    # This takes several updates: see tests/unit/plan/pki/test_revocations.py.
+    rows -= {table.UNKNOWN_CERTIFICATES}
     assert rows == {need for _, _, *needs in EDITS for need in needs}
 
 
@@ -204,30 +203,20 @@ def test_vip_manager_is_named_only_with_a_sign_of_it(settings, is_named):
     assert ("vip-manager: restart it" in notice.text) == is_named
 
 
-@pytest.mark.parametrize("is_preview", [True, False])
-def test_the_edit_that_ends_open_watches_is_named_in_both_vocabularies(is_preview):
-    edit = used(snapshot_count=500), used(snapshot_count=500, clients=())
-    text = found(*edit, is_preview=is_preview)[-1].text
-    assert "until the members restart" in text
-    assert text.endswith("That edit is etcd_snapshot_count: 501.")
-    assert "snapshot_count=501" in render_for_arguments(text)
-    assert "etcd_snapshot_count" not in render_for_arguments(text)
-
-
 @pytest.mark.parametrize(
     "edit",
     [
         {"clients": (replace(PG, password_generation=2), VIP)},
         {"root_password": None, "root_password_generation": 2},
         {"users": (User("app", (), "new"),)},
+        {"revoked": ("1f",)},
+        {"clients": ()},
     ],
 )
-def test_a_new_password_alone_gets_one_sentence_on_a_leak(edit):
+def test_lost_access_gets_one_sentence_on_the_connections(edit):
     before = {"users": (User("app", (), "old"),)}
     notice = found(used(**before), used(**before | edit))[-1]
-    assert (notice.text, notice.afterwards) == (f"Cluster etcd: {table.AFTER_LEAK}.", "")
-    revoking = found(used(**before), used(**before | edit, revoked=("1f",)))[-1]
-    assert "until the members restart" in revoking.afterwards
+    assert (notice.text, notice.afterwards) == (f"Cluster etcd: {table.RECONNECT}.", "")
 
 
 def test_a_restore_leaves_new_endpoints_to_its_update():

@@ -10,6 +10,7 @@ from etcd_component.model import Cluster
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources.delivery.after_steps import Deliveries
 from etcd_component.resources.messages import held_elections, primaries
+from etcd_component.resources.steps import disconnects
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.phases.credentials import IssuedCertificates
 from etcd_component.resources.steps.phases.users import GrantedAccess
@@ -23,18 +24,23 @@ def deliver_to_clients(
     granted: GrantedAccess,
     leader_placed: pulumi.Input[Any],
     after: Sequence[pulumi.Resource],
-) -> Deliveries:
-    """Deliver the clients' files, and then report the state of PostgreSQL's primaries."""
+) -> tuple[Deliveries, pulumi.Output[Any]]:
+    """Deliver the clients' files, disconnect removed access, and report on PostgreSQL's primaries.
+
+    Return the delivery, and the record of the disconnects for the state.
+    """
     passwords = granted.declared.passwords
     bundles = partial(client_bundles, context.cluster, certificates, granted, passwords)
     credentials = admin_credentials(context, certificates)
     deliveries = Deliveries(
         context, after, servers.await_deliveries, bundles, passwords, credentials
     )
-    finished = pulumi.Output.all(deliveries.done, leader_placed)
+    delivered = pulumi.Output.all(deliveries.done, leader_placed)
+    disconnected = disconnects.schedule(context, after, delivered, lambda: deliveries.has_released)
+    finished = pulumi.Output.all(delivered, disconnected)
     primaries.report(context.plan, context.patroni, after, finished, *credentials)
     held_elections.report(context.plan, after, finished, *credentials)
-    return deliveries
+    return deliveries, disconnected
 
 
 def admin_credentials(

@@ -54,7 +54,7 @@ def create_credentials(
         for client in cluster.settings.clients
     }
     revoked = [client.revoked for client in clients.values()]
-    pki = Pki(cluster, plan.pki, plan.delivery, revoked, protected)
+    pki = Pki(cluster, plan.pki, plan.delivery, plan.disconnects, revoked, protected)
     # If a member gets a new endpoint, its new certificate is not valid for its previous address. So
     # wait until Patroni knows another member before any step runs, and not only before the restart.
     patroni_wait = wait_before(plan, patroni, DepartureKind.NEW_ENDPOINT)

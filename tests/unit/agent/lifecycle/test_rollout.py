@@ -129,6 +129,14 @@ def steps(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Steps:
 RESTART = ["compose", "link", "restart", "await_reconnection", "confirm"]
 
 
+def test_an_etcd_with_old_connections_restarts_behind_the_gate_once(steps: Steps) -> None:
+    steps.up_to_date, started = True, int(node_state.read(instance().paths).started_at)
+    steps.do(started=started - 1)
+    assert "restart" not in steps.performed
+    steps.do(started=started)
+    assert steps.performed[-len(RESTART) - 1 :] == ["gate", *RESTART]
+
+
 def test_up_to_date_member_is_not_restarted(steps: Steps, capsys: Any) -> None:
     steps.up_to_date = True
     steps.do()

@@ -129,7 +129,6 @@ OTHER_ROWS = {
     table.NEW_CA: "the former CA still signs",
     table.CERTIFICATES: "the former ones stay valid",
     table.TOKENS: "Patroni logs in again after `invalid auth token`",
-    table.RETURNING_LOGIN: "Patroni cannot log in by certificate",
     table.UNKNOWN_CERTIFICATES: "Patroni cannot log in by certificate",
     table.LOST_ACCESS: "only follows other edits",
     table.RESTORE: "is a recovery",

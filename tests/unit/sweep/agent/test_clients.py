@@ -40,3 +40,22 @@ def test_only_the_connections_of_the_named_host_are_reset(node, sweep, monkeypat
     node.states.append(lambda: {"connected": [each.remote[0] for each in ends]})
     request = json.dumps({"action": action, "hosts": ["10.0.0.8"]})
     assert sweep(node, node.command("handshakes", request))["connected"] == ["10.0.0.9"]
+
+
+@pytest.mark.sweeps("etcd-node disconnect")
+def test_all_connections_of_clients_are_closed(node, sweep, monkeypatch):
+    ends = [
+        sockets.Socket(("10.0.0.1", 2379), ("10.0.0.8", inode), 998, inode, socket.AF_INET, b"")
+        for inode in (1, 2)
+    ]
+
+    def close(*asked):
+        with effect(f"close {asked[-1].remote}", failure=OSError("Operation not supported")):
+            ends.remove(asked[-1])
+
+    monkeypatch.setattr(sockets, "list_established", lambda **by: [*ends] * ("local_port" in by))
+    monkeypatch.setattr(sockets, "descriptors_of", lambda _: {1: 11, 2: 12})
+    monkeypatch.setattr(sockets, "reset", close)
+    monkeypatch.setattr(sockets, "shut_down", close)
+    node.states.append(lambda: {"connected": len(ends)})
+    assert sweep(node, node.command("disconnect"))["connected"] == 0
