@@ -120,7 +120,7 @@ COMMANDS: Final = {
     "recover": (
         "recover.run",
         "stack",
-        "clean up after a killed run; file:// backends only, else use `pulumi cancel`",
+        "clean up after a killed run or a full disk; file:// backends only",
     ),
     "removal": ("destroy.removal", "stack", "show what `destroy` would remove; changes nothing"),
     "destroy": (

@@ -1,8 +1,6 @@
 """The Pulumi project of the current directory."""
 
-import json
 import os
-import pwd
 from collections.abc import Collection
 from pathlib import Path
 from typing import Any
@@ -14,6 +12,7 @@ from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.ssh.workstation import paths
 from etcd_component.state import backend
+from etcd_component.state.local import files
 
 
 def file() -> Path | None:
@@ -39,8 +38,8 @@ def stacks() -> list[str]:
     if not (path := file()):
         return []
     folder = path.parent / str(settings().get("stackConfigDir", ""))
-    files = folder.glob(f"Pulumi.*{path.suffix}")
-    return sorted(each.stem.removeprefix("Pulumi.") for each in files)
+    found = folder.glob(f"Pulumi.*{path.suffix}")
+    return sorted(each.stem.removeprefix("Pulumi.") for each in found)
 
 
 def parse_stack_name(stack: str) -> StackName:
@@ -59,22 +58,7 @@ def has_stack(stack: str) -> bool:
 
 def backend_url() -> str:
     """Return the backend that Pulumi would use here; empty if none is set."""
-    url = os.environ.get("PULUMI_BACKEND_URL") or (settings().get("backend") or {}).get("url")
-    return str(url or read_login_backend())
-
-
-def read_login_backend() -> str:
-    """Return the backend of `pulumi login`, or an empty string.
-
-    Read the credentials file, because `pulumi whoami` would begin a login if there is none.
-    """
-    try:
-        # Pulumi takes the home directory from /etc/passwd, not from HOME.
-        home = Path(os.environ.get("PULUMI_HOME") or f"{pwd.getpwuid(os.getuid()).pw_dir}/.pulumi")
-        return str(json.loads((home / "credentials.json").read_bytes())["current"])
-    except (OSError, ValueError, KeyError, TypeError):
-        log_ignored()
-        return ""
+    return files.backend_url(settings(), os.environ)
 
 
 def is_cloud(url: str) -> bool:

@@ -4,11 +4,12 @@ Pulumi does not pass its options on to the program, so they are read from the pr
 """
 
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.ssh.workstation.processes import children, nearest_pulumi, parents
 
 
@@ -24,6 +25,15 @@ class Invocation:
         """Return the file that a flag names; None without that flag."""
         name = self.line.value(flag)
         return self.directory / name if name else None
+
+    def variables(self, names: Container[str]) -> dict[str, str] | None:
+        """Return those of its environment variables that have these names; None without /proc."""
+        if self.directory.is_relative_to("/proc"):
+            with ignoring(OSError):
+                entries = os.fsdecode(self.directory.with_name("environ").read_bytes()).split("\0")
+                pairs = (each.partition("=") for each in entries)
+                return {name: value for name, _, value in pairs if name in names}
+        return None
 
 
 def invocation(project: Path, inline_stack: str = "") -> Invocation:

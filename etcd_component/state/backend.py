@@ -5,9 +5,11 @@ ReportedError if a command fails.
 """
 
 import json
+import os
 import subprocess
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +19,8 @@ from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import is_foreign
 from etcd_component.state import formats
+from etcd_component.state.local import damage, files, room
+from etcd_component.state.local.last_copy import Keeper
 
 NOT_INSTALLED = "`pulumi` is not on PATH; install it: https://www.pulumi.com/docs/install/"
 NO_PASSPHRASE = (
@@ -41,7 +45,7 @@ class PulumiError(ReportedError):
 
     def __init__(self, stack: str, action: str, reason: str) -> None:
         """Build the message. `reason` is Pulumi's own error, if it has printed one."""
-        super().__init__(f"cannot {action} of the stack {stack}: {reason}")
+        super().__init__(f"cannot {action} of the stack {stack}: " + reason)
         self.reason = reason
 
 
@@ -109,7 +113,27 @@ def import_state(stack: str, state: Mapping[str, Any]) -> None:
     # operation is the only trace of what may have been created, so refuse the import.
     if any(is_foreign(operation["resource"]) for operation in pending):
         require_at_rest(stack, state)
-    _pulumi(stack, "write the state", ["stack", "import"], stdin=json.dumps(state))
+    with protecting_state(stack):
+        _pulumi(stack, "write the state", ["stack", "import"], stdin=json.dumps(state))
+
+
+@contextmanager
+def protecting_state(stack: str, *, watch: bool = False) -> Iterator[None]:
+    """Keep a copy of a local state before and after a command that saves it.
+
+    With `watch`, also keep the states in between, for a command that runs no program. Raises
+    ReportedError if there is so little room that the command would destroy the state.
+    """
+    found = files.locate(stack)
+    if not found:
+        yield
+        return
+    keeper = Keeper(found)
+    keeper.try_to_keep()
+    room.require(found, room.FOR_A_SAVE)
+    with keeper.watching() if watch else nullcontext():
+        yield
+    keeper.try_to_keep()
 
 
 def configuration(stack: str) -> Mapping[str, str]:
@@ -184,4 +208,6 @@ def _pulumi(
             raise NoStackError(stack, action, reason)
     if advice := advise_on_access(reason):
         raise NoAccessError(stack, action, advice)
+    if found := files.locate(stack, environment=environment or os.environ):
+        reason = damage.explain(found, stack, reason) or reason
     raise PulumiError(stack, action, reason)

@@ -23,7 +23,7 @@ from etcd_component.observe.clients import scopes
 from etcd_component.observe.connections import logins
 from etcd_component.observe.existing_etcd import hand_backs
 from etcd_component.observe.nodes import dependent_units, installed_instances
-from etcd_component.plan.destroy import erased_members, running_scopes
+from etcd_component.plan.destroy import erased_members, running_scopes, unfinished_destroy
 from etcd_component.plan.engine import from_0_1
 from etcd_component.plan.observations import PatroniView
 from etcd_component.preview.dependent_units import warnings
@@ -42,6 +42,7 @@ from etcd_component.ssh.sudo import sudo_password, sudoers
 from etcd_component.state import backend, editing
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.editing import Uninstall
+from etcd_component.state.local import files, room
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.collect import signs_of_life
@@ -83,9 +84,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     recover(stack)
     exported = backend.export_state(stack)
     previous, others = from_export(exported), _describe_foreign_resources(exported)
-    _refuse_protected(stack, previous)
-    if from_0_1.migrating_clusters(previous):
-        _refuse_during_migration(stack)
+    _check_preconditions(stack, previous)
     uninstalls = _read_uninstalls(exported)
     handed_back = hand_backs.observe(previous)
     views = _read_patroni_scopes(previous, handed_back)
@@ -127,6 +126,15 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     if closing := losses if status else gone:
         terminal.paragraphs("", *closing, stream=sys.stderr)
     return status
+
+
+def _check_preconditions(stack: str, previous: StackRecord) -> None:
+    """Raise ReportedError for a safeguard, a migration, or too little room for a local state."""
+    _refuse_protected(stack, previous)
+    if from_0_1.migrating_clusters(previous):
+        _refuse_during_migration(stack)
+    if not unfinished_destroy.has_begun(previous) and (found := files.locate(stack)):
+        room.require(found, room.FOR_AN_UPDATE)
 
 
 def _refuse_protected(stack: str, previous: StackRecord) -> None:

@@ -1,4 +1,4 @@
-"""The command `recover`: cleans up after a killed run, in a `file://` backend."""
+"""The command `recover`: cleans up after a killed run or a full disk, in a `file://` backend."""
 
 import contextlib
 import json
@@ -16,12 +16,15 @@ from etcd_component.command_lines.stack_name import NO_ORGANIZATION
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.state import backend, integrity
+from etcd_component.ssh.workstation import local_failures
+from etcd_component.state import backend, integrity, repair
+from etcd_component.state.local import files, truncation
+from etcd_component.state.local.files import StackFiles
 
 
 def run(stack: str) -> None:
     """Recover a stack in a `file://` backend. Raises ReportedError with advice for others."""
-    if _backend_directory() is None:
+    if not project.backend_url().startswith("file://"):
         raise ReportedError(
             "only the locks of a file:// backend can be checked from here. If no run is active,"
             f" unlock the stack: pulumi cancel --stack {stack}\nThen clear its interrupted steps:"
@@ -40,31 +43,27 @@ def run(stack: str) -> None:
 
 
 def recover(stack: str) -> dict[str, Any] | None:
-    """Remove the locks, files and pending operations that a killed run has left.
+    """Remove what a killed run or a full disk has left, and replace a state that was cut off.
 
     Return the state if it was read and not changed. Raises ReportedError if a run may be active, or
-    if the state is damaged.
+    if the state stays damaged.
     """
-    directory, parts = _backend_directory(), project.parse_stack_name(stack)
-    owner, name = parts.project, parts.name
-    if directory is None or parts.organization or not owner:
+    if not (found := files.locate(stack)):
         return None
-    for lock in sorted((directory / "locks/organization" / owner / name).glob("*.json")):
-        # The lock disappears if its run has just ended, so ignore a missing file.
-        with contextlib.suppress(FileNotFoundError):
-            _remove_stale_lock(lock, stack)
-    files = [*(directory / "stacks" / owner).glob(f"{name}.json*")]
-    # Remove the temporary files of a killed run, and an empty `.attrs` file. Pulumi replaces the
-    # state file atomically, but not the `.attrs` file beside it, and fails if that one is empty.
-    for file in files:
-        if re.fullmatch(
-            rf"{re.escape(name)}\.json(\.gz|\.zst)?(\.bak)?\.?[0-9a-f]+\.tmp", file.name
-        ):
-            file.unlink(missing_ok=True)
-        elif file.suffix == ".attrs" and file.stat().st_size == 0:
-            file.unlink()
-            say(f"A run on the stack {stack} was killed while it saved; the state is intact.")
-    if any(file.suffix in {".json", ".gz", ".zst"} for file in files):
+    with local_failures.translate_errors(found.root.parent), found.exclusively():
+        for lock in found.locks():
+            # The lock disappears if its run has just ended, so ignore a missing file.
+            with contextlib.suppress(FileNotFoundError):
+                _remove_stale_lock(lock, stack)
+                lock.with_name(f"{lock.name}.attrs").unlink()
+        _remove_unfinished_files(found, stack)
+        if done := repair.repair(found):
+            say(
+                f"The state of the stack {stack} was damaged, as after a full disk. Put back its"
+                f" newest whole copy, of {done.copy.saved.astimezone():%Y-%m-%d %H:%M:%S}. The"
+                f" damaged file is now {done.damaged}."
+            )
+    if found.state():
         state = backend.export_state(stack, secrets=False)
         integrity.require(state["deployment"], stack)
         if not state["deployment"].get("pending_operations"):
@@ -73,10 +72,20 @@ def recover(stack: str) -> dict[str, Any] | None:
     return None
 
 
-def _backend_directory() -> Path | None:
-    """Return the `.pulumi` directory of the current backend; None unless it is `file://`."""
-    scheme, _, path = project.backend_url().partition("?")[0].partition("://")
-    return Path(path).expanduser() / ".pulumi" if scheme == "file" else None
+def _remove_unfinished_files(found: StackFiles, stack: str) -> None:
+    """Remove temporary files, and the incomplete files other than the state that stop Pulumi."""
+    temporary = rf"{re.escape(found.name)}\.json(\.gz|\.zst)?(\.bak)?\.?[0-9a-f]+\.tmp"
+    for file in found.directory.glob(f"{found.name}.json*"):
+        if re.fullmatch(temporary, file.name):
+            file.unlink(missing_ok=True)
+        elif file.suffix == ".attrs" and file.stat().st_size == 0:
+            # Pulumi replaces the state by a rename, but writes the file beside it in place.
+            file.unlink()
+            say(f"A run on the stack {stack} was killed while it saved; removed an empty file.")
+    entries = (each for end in files.FORMATS for each in found.history.glob(f"*.history{end}"))
+    if (last := max(entries, default=None)) and not truncation.is_whole(last):
+        last.unlink()  # `pulumi stack history` would fail for ever.
+        say(f"The history of the stack {stack} had an incomplete entry; removed it.")
 
 
 def _remove_stale_lock(file: Path, stack: str) -> None:
@@ -87,7 +96,7 @@ def _remove_stale_lock(file: Path, stack: str) -> None:
     except (ValueError, KeyError):
         log_ignored()
         file.unlink()
-        say(f"A run on the stack {stack} was killed; removed its incomplete lock.")
+        say(f"Removed an incomplete lock of the stack {stack}, from a killed run or a full disk.")
         return
     locked, since = f"the stack {stack} is locked by {user}", f"{taken:%Y-%m-%d %H:%M:%S}"
     if host != socket.gethostname():

@@ -72,14 +72,18 @@ def pulumi(
     names = {name for name, _ in given}
     names |= {name for name, _ in PulumiCommandLine.parse([], os.environ).flags} & _AS_VARIABLES
     before = cache(lambda: state["deployment"] if state else _deployment(stack))
-    with contextlib.ExitStack() as context:
-        if (
-            is_complete
-            and names <= _NEUTRAL[command]
-            and _answer_in_advance(stack, before, context)
-        ):
-            return _run_with_report(command, stack, options, before, question, on_success, **flags)
-    status = _run_with_pulumi_display(command, stack, options, **flags)
+    protected = backend.protecting_state(stack, watch=command == "destroy")
+    with contextlib.nullcontext() if command == "preview" else protected:
+        with contextlib.ExitStack() as context:
+            if (
+                is_complete
+                and names <= _NEUTRAL[command]
+                and _answer_in_advance(stack, before, context)
+            ):
+                return _run_with_report(
+                    command, stack, options, before, question, on_success, **flags
+                )
+        status = _run_with_pulumi_display(command, stack, options, **flags)
     if on_success and not status:
         on_success()
     return status

@@ -11,6 +11,7 @@ from etcd_component.model import resource_names
 from etcd_component.ssh import launcher_log
 from etcd_component.ssh.diagnosis.plugin_errors import KILLED
 from etcd_component.state import backend
+from etcd_component.state.local import damage, files
 from etcd_component.text.words import join_words
 
 _CONSEQUENCE: Final = re.compile(
@@ -51,13 +52,22 @@ class RunErrors:
         else:
             self._has_complained |= line.startswith("error: ")
             self._lacks_plugin |= line.startswith("error: ") and bool(_NO_PLUGIN.search(line))
+            if cause := self._explain_full_disk(line):
+                self.add(cause)
+                return
             advice = backend.advise_on_access(line)
             terminal.say("error: " + advice if advice else flag_advice.reword(line, self._stack))
 
     def add(self, text: str) -> None:
         """Record an error that is printed at the end."""
-        self._errors.append(f"error: {text}")
+        self._errors.append("error: " + (self._explain_full_disk(text) or text))
         self._lacks_plugin |= bool(_NO_PLUGIN.search(text))
+
+    def _explain_full_disk(self, error: str) -> str:
+        """Return our words for a failed save, which Pulumi reports as the failure of a resource."""
+        found = self._stack and files.locate(self._stack)
+        cause = damage.explain(found, self._stack, error) if found else ""
+        return advised_commands.typed_arguments().render(cause)
 
     def add_step_error(self, urn: str, text: str) -> None:
         """Record a step's error, to add advice at the end if the step lost its connection."""

@@ -7,7 +7,8 @@ three methods of the monitor, because Pulumi has no public interface for these n
   engine's responses (`on_response`), because the SDK does not tell a program that a step failed.
   And it prepares a step just before it runs (`before_request`), since not every run can have hooks.
 - `RegisterResource` and `RegisterResourceOutputs` explain why the engine has stopped
-  (`explain_stopped_engine`), because the SDK's own error is misleading.
+  (`explain_stopped_engine`), because the SDK's own error is misleading. They also run our code
+  while the engine works on them (`around_requests`), since a program is not told of a saved state.
 - `SignalAndWaitForShutdown` runs our code before and after the engine's deletions
   (`around_deletions`). This is the last chance to prevent them.
 
@@ -15,7 +16,7 @@ An SDK that used a second client would bypass these patches without any error. S
 component calls `sdk_check.require_intercepted` before it creates its children.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import Context, copy_context
 from functools import partial
@@ -39,6 +40,7 @@ class Interceptor:
         self.seen_urns: set[str] = set()
         self.preparations: dict[str, Callable[[], None]] = {}
         self.listeners: list[_Listener] = []
+        self.request_managers: list[tuple[Context, _Manager]] = []
         self.deletion_managers: list[tuple[Context, _Manager]] = []
         self.stop_explanation: Callable[[], str | None] = lambda: None
         for name, patch in (
@@ -57,7 +59,7 @@ class Interceptor:
         if prepare := self.preparations.get(request.name):
             prepare()
         with self._explain_stop():
-            response = send(request, **options)
+            response = _call_within_all(self.request_managers, partial(send, request, **options))
         self.seen_urns.add(response.urn)
         for listener in self.listeners:
             listener(request.name, response)
@@ -65,13 +67,10 @@ class Interceptor:
 
     def _register_outputs(self, send: Callable[..., Any], request: Any, **options: Any) -> Any:
         with self._explain_stop():
-            return send(request, **options)
+            return _call_within_all(self.request_managers, partial(send, request, **options))
 
     def _signal_end(self, send: Callable[..., Any], request: Any, **options: Any) -> Any:
-        call = partial(send, request, **options)
-        for context, manager in self.deletion_managers:
-            call = partial(context.run, _call_within, manager, call)
-        return call()
+        return _call_within_all(self.deletion_managers, partial(send, request, **options))
 
     @contextmanager
     def _explain_stop(self) -> Iterator[None]:
@@ -81,6 +80,13 @@ class Interceptor:
             if error.code() is grpc.StatusCode.UNAVAILABLE and (text := self.stop_explanation()):
                 raise display.run_error(text) from None
             raise
+
+
+def _call_within_all(managers: Iterable[tuple[Context, _Manager]], call: Callable[[], Any]) -> Any:
+    for context, manager in managers:
+        # Requests run in parallel, and only one thread at a time can enter a context.
+        call = partial(context.copy().run, _call_within, manager, call)
+    return call()
 
 
 def _call_within(manager: _Manager, call: Callable[[], Any]) -> Any:
@@ -113,6 +119,15 @@ def explain_stopped_engine(text: str, applies: Callable[[], bool]) -> None:
     The SDK's own error is "Resource monitor has terminated", which reads like the cause.
     """
     install().stop_explanation = lambda: text if applies() else None
+
+
+def around_requests(manager: _Manager) -> None:
+    """Enter a context manager before the engine gets a resource or its outputs, and exit it after.
+
+    If exiting it raises an error, the program does not get the response. The manager runs in a
+    worker thread, with the caller's context variables.
+    """
+    install().request_managers.append((copy_context(), manager))
 
 
 def around_deletions(manager: _Manager) -> None:

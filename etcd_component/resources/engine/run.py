@@ -31,10 +31,11 @@ from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, sdk_check
 from etcd_component.resources.engine.open_connections import OpenConnections
 from etcd_component.resources.engine.registered_steps import RegisteredSteps
-from etcd_component.resources.guards import failed_steps
+from etcd_component.resources.guards import failed_steps, last_whole_state
 from etcd_component.resources.messages import display, interruption
 from etcd_component.state import reading, saved_plan
 from etcd_component.state.former_inputs import FormerInputs
+from etcd_component.state.local.files import StackFiles
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.state.saved_plan import SavedPlan
 
@@ -53,6 +54,10 @@ class EngineRun:
     """How `pulumi` was called."""
     saved_plan: SavedPlan | None = None
     """The plan that was passed to `pulumi up --plan`."""
+    state_files: StackFiles | None = None
+    """The files of the state, if it is in a local directory."""
+    copy_guard: last_whole_state.CopyGuard | None = None
+    """The keeper of the last whole state, in an update with `state_files`."""
 
     has_acted: bool = False
     """Whether this run may have changed a machine so far.
@@ -162,10 +167,18 @@ def _current(read: Callable[[], reading.Past]) -> EngineRun:
             )
         interceptor.install()
         sdk.watch_end_of_program(own[__name__].finished)
+        _keep_whole_state(own[__name__])
         _watch_failures(own[__name__])
         _interrupt_quietly(own[__name__])
         _explain_interruption(own[__name__])
     return own[__name__]
+
+
+def _keep_whole_state(run: EngineRun) -> None:
+    found = last_whole_state.find_files(_full_stack_name(), run.invoked, is_inline=is_inline())
+    run.state_files = found
+    if found and not pulumi.runtime.is_dry_run():
+        run.copy_guard = last_whole_state.CopyGuard(found, stack_name())
 
 
 def _watch_failures(run: EngineRun) -> None:

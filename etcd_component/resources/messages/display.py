@@ -28,6 +28,11 @@ def warn(text: str) -> None:
     show(Message(text))
 
 
+def error(text: str) -> None:
+    """Show an error at once, from any thread, without ending the program."""
+    pulumi.error(_printed(text))
+
+
 def summary(
     text: str, rank: Rank = Rank.NOTE, *, on_success: str | None = None, code: str = ""
 ) -> None:

@@ -19,9 +19,10 @@ def is_file(path: Path) -> bool:
     return os.path.isfile(path)  # noqa: PTH113 - Path.is_file raises OSError for these two
 
 
-def project_file() -> Path | None:
-    """Return the project file that Pulumi finds from here; None outside a project."""
-    folders = Path.cwd(), *Path.cwd().parents
+def project_file(start: Path | None = None) -> Path | None:
+    """Return the project file that Pulumi finds from `start` or here; None outside a project."""
+    start = start or Path.cwd()
+    folders = start, *start.parents
     files = (folder / f"Pulumi.{end}" for folder in folders for end in ("yaml", "yml", "json"))
     return next(filter(is_file, files), None)
 

@@ -15,6 +15,7 @@ from etcd_component.cli import project, terminal
 from etcd_component.cli.prompts import dialog
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
+from etcd_component.state.local.files import read_login_backend
 
 _VARIABLE = "PULUMI_BACKEND_URL"
 _DIRECTORY = "~/etcd-state"
@@ -121,7 +122,7 @@ def _has_own_stack(
 
 
 def _ask_for_backend() -> str:
-    current = _backend_from_environment() or project.read_login_backend()
+    current = _backend_from_environment() or read_login_backend()
     # A URL with a password must be neither shown nor recorded, so keep using it without asking.
     if _PASSWORD.search(current) or (current and not dialog.has_person()):
         return current

@@ -1,0 +1,144 @@
+"""Where Pulumi keeps the files of a stack. The source is `pkg/backend/diy` of Pulumi."""
+
+import fcntl
+import json
+import os
+import pwd
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+from urllib.parse import parse_qs, unquote
+
+import yaml
+
+from etcd_component.command_lines.stack_name import NO_ORGANIZATION, StackName
+from etcd_component.debug_log.errors import ignoring, log_ignored
+from etcd_component.ssh.workstation import paths
+
+FORMATS: Final = (".json", ".json.gz", ".json.zst")
+"""The endings of a state's file, which depend on the compression of the run that saved it."""
+VARIABLES: Final = ("PULUMI_BACKEND_URL", "PULUMI_CREDENTIALS_PATH", "PULUMI_HOME")
+"""The environment variables that decide which backend Pulumi uses."""
+
+
+@dataclass(frozen=True, slots=True)
+class StackFiles:
+    """The files of one stack in a `file://` backend."""
+
+    root: Path
+    """The backend's directory `.pulumi`."""
+    project: str
+    name: str
+
+    @property
+    def directory(self) -> Path:
+        """The directory with the state's file, which the project's other stacks share."""
+        return self.root / "stacks" / self.project
+
+    @property
+    def history(self) -> Path:
+        """The directory that `pulumi stack rm` empties, and `pulumi stack rename` moves."""
+        return self.root / "history" / self.project / self.name
+
+    def states(self) -> list[Path]:
+        """Return the state's files, the current one first. Only a change of format leaves two."""
+        found = []
+        for ending in FORMATS:
+            file = self.directory / f"{self.name}{ending}"
+            with ignoring(OSError):
+                found.append((file.stat().st_mtime_ns, file))
+        return [file for _, file in sorted(found, reverse=True)]
+
+    def state(self) -> Path | None:
+        """Return the file that Pulumi reads; None if the stack does not exist."""
+        return next(iter(self.states()), None)
+
+    def locks(self) -> list[Path]:
+        """Return the files that Pulumi takes for locks, which include temporary files."""
+        files = (self.root / "locks" / NO_ORGANIZATION / self.project / self.name).glob("*")
+        return sorted(each for each in files if each.suffix != ".attrs" and each.is_file())
+
+    @contextmanager
+    def exclusively(self) -> Iterator[None]:
+        """Keep other processes from replacing the state's copy, or from putting it back.
+
+        Unlike a lock of Pulumi, this one needs no free space. NFS does not support it.
+        """
+        with ExitStack() as opened:
+            with ignoring(OSError):  # A backend without stacks has no such directory.
+                descriptor = os.open(self.directory, os.O_RDONLY)
+                opened.callback(os.close, descriptor)
+                fcntl.flock(descriptor, fcntl.LOCK_EX)
+            yield
+
+
+def format_of(file: Path) -> str:
+    """Return the ending among `FORMATS` of a state or of one of its copies."""
+    return next(each for each in FORMATS if file.name.removesuffix(".bak").endswith(each))
+
+
+def locate(
+    stack: str, start: Path | None = None, environment: Mapping[str, str] = os.environ
+) -> StackFiles | None:
+    """Return the files of a stack; None unless the backend is `file://` and can have that stack.
+
+    `start` and `environment` are the working directory and the variables of `pulumi`.
+    """
+    start = start or Path.cwd()
+    settings = _project_settings(start)
+    root = _root(backend_url(settings, environment), start)
+    parts = StackName.parse(stack, str(settings.get("name", "")))
+    if root is None or parts.organization or not parts.project:
+        return None
+    return StackFiles(root, parts.project, parts.name)
+
+
+def read_login_backend(environment: Mapping[str, str] = os.environ) -> str:
+    """Return the backend of `pulumi login`, or an empty string.
+
+    Read the credentials file, because `pulumi whoami` would begin a login if there is none.
+    """
+    folder = environment.get("PULUMI_CREDENTIALS_PATH") or environment.get("PULUMI_HOME")
+    try:
+        file = Path(folder or _home() / ".pulumi", "credentials.json")
+        return str(json.loads(file.read_bytes())["current"])
+    except (OSError, ValueError, KeyError, TypeError):
+        log_ignored()
+        return ""
+
+
+def backend_url(settings: Mapping[str, object], environment: Mapping[str, str]) -> str:
+    """Return the backend that Pulumi uses with a project file's settings; empty if none is set."""
+    declared = settings.get("backend")
+    url = environment.get("PULUMI_BACKEND_URL") or (
+        declared.get("url") if isinstance(declared, dict) else ""
+    )
+    return str(url or read_login_backend(environment))
+
+
+def _project_settings(start: Path) -> Mapping[str, object]:
+    # The parser in Python would take 20 ms of each run for the declared settings.
+    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+    if file := paths.project_file(start):
+        with ignoring(OSError, yaml.YAMLError, TypeError, ValueError):  # Pulumi reports these.
+            return dict(yaml.load(file.read_bytes(), loader))  # noqa: S506 - a safe loader
+    return {}
+
+
+def _root(url: str, start: Path) -> Path | None:
+    if not url.startswith("file://"):
+        return None
+    path, _, query = url.removeprefix("file://").partition("?")
+    path = unquote(path)
+    directory = _home() / path[2:] if path.startswith("~") else start / path
+    prefix = parse_qs(query).get("prefix", [""])[0]
+    return Path(os.path.normpath(f"{directory}/{prefix}.pulumi"))
+
+
+def _home() -> Path:
+    """Return the home directory as Pulumi finds it: HOME counts only for a user without entry."""
+    with ignoring(KeyError):
+        return Path(pwd.getpwuid(os.getuid()).pw_dir)
+    return Path(os.environ.get("HOME", "/"))

@@ -1,0 +1,93 @@
+"""Whether the disk of the state has room for more states."""
+
+import errno
+import math
+import os
+import tempfile
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Final
+
+from etcd_component.advice.codes import Coded
+from etcd_component.advice.remedy import Action, Remedy, by_hand
+from etcd_component.debug_log.errors import ignoring, log_ignored
+from etcd_component.model.errors import ReportedError
+from etcd_component.state.local.files import StackFiles
+
+FOR_AN_UPDATE: Final = 5
+"""The states that an update may add: a save, the copy, two in Pulumi's history, and a spare one."""
+FOR_A_SAVE: Final = 2
+"""With room for fewer states, Pulumi destroys the state by its second save."""
+_FILES_PER_STATE: Final = 4
+"""The files that come with a state: its attributes, and a lock or a history entry with theirs."""
+_SMALLEST_BYTES: Final = 16 * 1024
+"""The space that these files take at least."""
+FREE_SPACE: Final = "free space and inodes there (see `df -h`, `df -i` and `quota`)"
+
+
+@dataclass(frozen=True, slots=True)
+class Shortage:
+    """The finding that a state's directory has too little room."""
+
+    directory: Path
+    needed: int
+    """The bytes that must be free."""
+
+    @property
+    def problem(self) -> str:
+        """What is wrong, without a full stop."""
+        return Coded(
+            "no-room-for-state",
+            "this machine has too little room for the state in {directory}, and a full disk would"
+            " destroy the state",
+            directory=str(self.directory),
+        )
+
+    @property
+    def remedy(self) -> Remedy:
+        """What to do about it."""
+        mebibytes = math.ceil(self.needed / 2**20)
+        return by_hand(Action.FREE_DISK, f"{FREE_SPACE}, at least {mebibytes} MiB")
+
+
+def find_shortage(files: StackFiles, states: int, *, growth: int = 0) -> Shortage | None:
+    """Return the shortage, unless there is room for so many states of `growth` more bytes.
+
+    What cannot be found out, as in a read-only directory, is no shortage.
+    """
+    if state := files.state():
+        with ignoring(OSError):
+            size = max(state.stat().st_size + growth, _SMALLEST_BYTES)
+            if not (_is_free(files.root, states, size) and _is_granted(files.root, states, size)):
+                return Shortage(files.root.parent, states * size)
+    return None
+
+
+def require(files: StackFiles, states: int) -> None:
+    """Raise ReportedError unless there is room for so many states."""
+    if shortage := find_shortage(files, states):
+        raise ReportedError(
+            shortage.problem + ". Fix: " + shortage.remedy + ", and repeat the command"
+        )
+
+
+def _is_free(directory: Path, states: int, size: int) -> bool:
+    # A file system that counts no blocks or no inodes reports a total of zero.
+    disk = os.statvfs(directory)
+    has_blocks = not disk.f_blocks or disk.f_bavail * disk.f_frsize >= states * size
+    return has_blocks and (not disk.f_files or disk.f_favail >= states * _FILES_PER_STATE)
+
+
+def _is_granted(directory: Path, states: int, size: int) -> bool:
+    """Reserve the room for a moment, because `statvfs` does not show a user's quota."""
+    try:
+        with ExitStack() as files:
+            for number in range(states * _FILES_PER_STATE):
+                file = files.enter_context(tempfile.TemporaryFile(dir=directory))
+                if number < states and hasattr(os, "posix_fallocate"):  # macOS lacks it.
+                    os.posix_fallocate(file.fileno(), 0, size)
+    except OSError as error:
+        log_ignored()
+        return error.errno not in {errno.ENOSPC, errno.EDQUOT}
+    return True
