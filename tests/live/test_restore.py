@@ -11,9 +11,10 @@ import pytest
 
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.lab.releases import ASCENDING, DEFAULT, PREVIOUS
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
-from tests.live.data import back_up, keys
+from tests.live.data import WIPE, back_up, keys
 from tests.live.hosts import names, write_hosts
 from tests.live.status import read_status
 
@@ -260,6 +261,39 @@ def test_snapshot_file_is_restored_after_the_loss_of_all_nodes(
     assert keys(connect(stack)) == ["/before"]
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     assert stack.up().changed == {}
+
+
+@pytest.mark.feature("restore", "disaster-recovery", "versions")
+@pytest.mark.parametrize("version", [PREVIOUS, pytest.param(ASCENDING[0], marks=pytest.mark.slow)])
+def test_cluster_that_is_rebuilt_without_a_version_takes_an_older_backup(
+    nodes, project, connect, version
+):
+    """The machine and the state are gone, and only the directory with the backups is left."""
+    clients = {"pg": {"kind": "patroni", "prefix": "/pg/"}}
+    variables = {"etcd_backup": True, "etcd_clients": clients}
+    old = project.stack(inventory(nodes, 1, etcd_version=version, **variables))
+    old.up()
+    lease = connect(old)("lease", "grant", "3600").split()[1]
+    connect(old)("put", "/before", "1", "--lease", lease)
+    last = revision(connect(old))
+    backup = back_up(nodes)
+    shell(nodes, FIRST, WIPE)
+
+    restore = {"from": backup, "number": 1}
+    new = project.stack(inventory(nodes, 3, etcd_restore=restore, **variables))
+    assert "To upgrade" not in new.up().text
+
+    client = connect(new)
+    client.assert_one_healthy_cluster(*names(1, 2, 3))
+    assert {status["version"] for status in client.statuses()} == {DEFAULT}
+    assert client("get", "/before", "--print-value-only").strip() == "1"
+    assert revision(client) > last
+    assert "/before" in client("lease", "timetolive", lease, "--keys")
+    assert client("user", "get", "pg").split()[-1] == "pg"
+    client("put", "/after", "1")
+    shell(nodes, FIRST + 1, "systemctl restart etcd")
+    client.assert_one_healthy_cluster(*names(1, 2, 3))
+    assert new.up().changed == {}
 
 
 @pytest.mark.slow

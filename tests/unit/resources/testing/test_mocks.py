@@ -65,7 +65,7 @@ def program(**more):
 
 def test_outputs_are_realistic_and_resources_are_recorded():
     mocks = EtcdMocks(outputs=MACHINES)
-    exports = mocks.run(lambda: program(quota="9GiB"))
+    exports = mocks.run(lambda: program(quota="9GiB", version="3.6.16"))
     assert exports["endpoints"] == ["127.0.0.1:2379"]
     assert len(exports["password"]) == 32
     ca, issued = x509.load_pem_x509_certificates((exports["ca"] + exports["certificate"]).encode())
