@@ -7,7 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from dev.lab import processes
+from dev.lab import processes, releases
 from dev.lab.errors import LabError
 from dev.waiting import TimedOut, eventually
 
@@ -31,9 +31,11 @@ def publish(naming: Naming, version: str, release: Path) -> None:
 
 
 def checksums(naming: Naming) -> str:
-    """Return the SHA256SUMS of all published releases, as one text."""
+    """Return the SHA256SUMS of all published releases but the pinned one, as one text."""
     listings = sorted((naming.home / "archive").glob("v*/SHA256SUMS"))
-    return "".join(each.read_text() for each in listings)
+    return "".join(
+        each.read_text() for each in listings if each.parent.name != f"v{releases.PINNED}"
+    )
 
 
 def ensure_serving(naming: Naming) -> bool:

@@ -41,7 +41,11 @@ OLDEST = "3.6.0"
 """A release with each former behaviour in `etcd_api.versions`. Only slow tests build it."""
 
 PINNED = "3.6.18"
-"""A release that keeps users to their keys, and times out peer connections; for slow tests only."""
+"""A release that keeps users to their keys, and times out peer connections; for slow tests only.
+
+The site's checksums omit it, because the programs of releases up to 0.10 would take it as their
+default.
+"""
 
 ADOPTED = ("3.5.11", "3.5.16")
 """The oldest release that can be adopted, and that of Debian 13. Only slow tests build them."""

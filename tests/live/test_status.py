@@ -25,7 +25,7 @@ DRIFT = {
     # Serves a certificate that is not the stack's.
     3: "cd /etc/etcd/etcd/pki && cp ca.crt server.crt"
     " && printf '[Service]\\nNice=1\\n' >/etc/systemd/system/etcd.service.d/nice.conf"
-    " && systemctl daemon-reload && ln -sfn ../versions/3.5.0 /opt/etcd/clusters/etcd",
+    " && systemctl daemon-reload && ln -sfn ../versions/3.6.0 /opt/etcd/clusters/etcd",
 }
 
 

@@ -7,6 +7,7 @@ import pytest
 
 from dev.clients.gateway import fill
 from dev.clients.patroni_layouts import DEBIAN
+from dev.lab.releases import DEFAULT, LEARNER_PREFIXES
 from dev.nodes.inspection import process, processes, shell
 from etcd_component.advice.database_servers import certificate_command, value_command
 from etcd_component.etcd_api.errors import ApiError
@@ -192,7 +193,8 @@ def test_an_unsafe_login_holds_up_the_restarts_but_no_repair(story, connect):
         set_host(stack, 2, etcd_repair=1)
         set_host(stack, 3, etcd_learner=True)
         assert "etcd-4 joined" in words(said(stack.up()))
-        assert f"unixs://{pair.lab.address(3)}:2379, true" in connect(stack)("member", "list")
+        hidden = f"{LEARNER_PREFIXES[DEFAULT]}{pair.lab.address(3)}:2379"
+        assert f"{hidden}, true" in connect(stack)("member", "list")
         assert processes(pair.lab, 2) == before
 
         # No edit ends a half-done rollout without a restart, so the update itself stops halfway.

@@ -6,8 +6,8 @@ import pytest
 
 from dev.driver.stack import Project
 from dev.lab import Lab
+from dev.lab.releases import DEFAULT
 from dev.nodes.inspection import processes, shell
-from etcd_component.model.releases import recommended
 from etcd_component.remote_agent import agent_file
 from tests.live.conftest import Connect
 
@@ -26,7 +26,7 @@ def test_committed_stack_creates_a_healthy_cluster_that_a_second_up_keeps(
     assert "To upgrade" not in stack.up().text
 
     client = connect(stack)
-    assert {status["version"] for status in client.statuses()} == {recommended()}
+    assert {status["version"] for status in client.statuses()} == {DEFAULT}
     client.assert_one_healthy_cluster(*(f"etcd-{seq}" for seq in range(1, count + 1)))
     members = client.members()
     assert [members[f"etcd-{seq}"]["clientURLs"] for seq in range(1, count + 1)] == [
