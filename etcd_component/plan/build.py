@@ -27,11 +27,12 @@ from etcd_component.plan.pki import (
     ca_renewal,
     ca_rotation,
     certificates,
+    permanent_revocations,
     revocations,
     trust_bundle,
     trust_change,
 )
-from etcd_component.plan.pki.types import PkiPlan
+from etcd_component.plan.pki.types import PermanentRevocations, PkiPlan
 from etcd_component.plan.restore import fencing, progress
 from etcd_component.plan.settings import backup_first, changed_settings, preferred_leaders, timers
 from etcd_component.plan.types import AdoptionPlan, ClusterPlan, Mode, StackPlan
@@ -67,13 +68,14 @@ def plan_cluster(previous: ClusterRecord, cluster: Cluster, now: float) -> Clust
 def _plan_cluster(
     previous: ClusterRecord, cluster: Cluster, now: float, postponed: Collection[str]
 ) -> ClusterPlan:
+    cluster, permanent = permanent_revocations.apply(previous, cluster)
     destroy = unfinished_destroy.build_plan(previous, cluster)
     adopted = adopted_cluster.build_plan(previous, cluster, destroy)
     restoring = progress.build_plan(previous, cluster)
     restore_number = progress.last_number(previous, cluster, destroy)
     mode = _mode(previous, adopted)
     founding = bootstrap.build_plan(previous, cluster, adopted, restore_number, destroy)
-    pki, access = _plan_credentials(previous, cluster, now)
+    pki, access = _plan_credentials(previous, cluster, permanent, now)
     declared = membership.build_plan(
         previous, cluster, mode, pki, restoring, restore_number, destroy, postponed
     )
@@ -115,7 +117,7 @@ def _plan_cluster(
 
 
 def _plan_credentials(
-    previous: ClusterRecord, cluster: Cluster, now: float
+    previous: ClusterRecord, cluster: Cluster, permanent: PermanentRevocations, now: float
 ) -> tuple[PkiPlan, AccessPlan]:
     """Plan PKI and access together: logins depend on the CAs, and certificates on the logins."""
     trusted = trust_bundle.build_plan(previous, cluster.settings, now)
@@ -123,7 +125,8 @@ def _plan_credentials(
     access = users.build_plan(
         previous, cluster, root_password.build_plan(previous, cluster), logins
     )
-    revoked, switching = revocations.build_plan(previous, cluster), access.switching_clients
+    revoked = revocations.build_plan(previous, cluster, permanent)
+    switching = access.switching_clients
     issued = certificates.build_plan(previous.pki, cluster, trusted, revoked, switching, now)
     pki = PkiPlan(
         trust=trusted,

@@ -2,6 +2,7 @@
 
 A certificate names its user, and a new declaration or a restore brings that user back. So the
 removal of a client, or a change of its login, ends its certificates: they stay revoked for good.
+So do those that the inventory lists, once their update has finished: see `permanent_revocations`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -10,17 +11,19 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Client, Cluster
-from etcd_component.plan.pki.types import RevocationPlan
+from etcd_component.plan.pki.types import PermanentRevocations, RevocationPlan
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.pki import PkiRecord
 
 
-def build_plan(previous: ClusterRecord, cluster: Cluster) -> RevocationPlan:
+def build_plan(
+    previous: ClusterRecord, cluster: Cluster, permanent: PermanentRevocations
+) -> RevocationPlan:
     """Add this update's revocations to the recorded ones, and compare with each member's list."""
     pki, settings = previous.pki, cluster.settings
-    names = sorted({*pki.revocations.ended, *pki.clients})
+    names = sorted({*pki.revocations.ended, *pki.revocations.of_generations, *pki.clients})
     ended = {
         name: serials for name in names if (serials := _ended_serials(previous, cluster, name))
     }
@@ -43,6 +46,13 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> RevocationPlan:
         ending=tuple(name for name, entry in ended_labels.items() if entry in missing),
         added=tuple(entry for entry in declared if entry in missing),
         lifted=tuple(entry for entry in dropped if {*serials_of(pki, entry)} - still_revoked),
+        permanent=permanent,
+        of_generations={
+            each.name: serials
+            for each in settings.clients
+            if (serials := sorted(_generation_serials(pki, each)))
+        },
+        absent=tuple(each.name for each in cluster.present if each.is_absent),
         locked_out=tuple(
             each.name for each in settings.clients if _is_locked_out(pki, each, ended)
         ),
@@ -84,8 +94,11 @@ def warn_of_unknown_generations(plan: ClusterPlan) -> Iterator[PlanProblem]:
 
 def _ended_serials(previous: ClusterRecord, cluster: Cluster, client: str) -> list[str]:
     """Return the serial numbers of a client's certificates that have ended or end now, sorted."""
-    serials = {*previous.pki.revocations.ended.get(client, ())}
-    issued = previous.pki.issued_to(client)
+    recorded, issued = previous.pki.revocations, previous.pki.issued_to(client)
+    # `pulumi destroy --target` deletes the serial numbers of a client's generations. Those that
+    # were revoked must stay so.
+    forgotten = {*recorded.of_generations.get(client, ())} - issued.serials
+    serials = {*recorded.ended.get(client, ()), *forgotten}
     login = next((each.login for each in cluster.settings.clients if each.name == client), None)
     if login is None or (issued.login, login) == ("certificate", "password"):
         serials |= issued.serials
@@ -106,9 +119,13 @@ def serials_of(pki: PkiRecord, entry: str) -> Sequence[str]:
 
 
 def _is_locked_out(pki: PkiRecord, client: Client, ended: Mapping[str, Sequence[str]]) -> bool:
-    issued = pki.issued_to(client.name)
-    generations = (issued.generations.get(number, ()) for number in client.revoked)
-    return issued.current in {*ended.get(client.name, ())}.union(*generations)
+    revoked = {*ended.get(client.name, ()), *_generation_serials(pki, client)}
+    return pki.issued_to(client.name).current in revoked
+
+
+def _generation_serials(pki: PkiRecord, client: Client) -> set[str]:
+    generations = pki.issued_to(client.name).generations
+    return {serial for number in client.revoked for serial in generations.get(number, ())}
 
 
 def _revoked_generations(

@@ -198,6 +198,17 @@ class Certificates:
 
 
 @dataclass(frozen=True, slots=True)
+class PermanentRevocations:
+    """The entries of the revocation list that an earlier update has finished, and no edit lifts."""
+
+    entries: tuple[str, ...]
+    omitted: tuple[str, ...]
+    """The entries that the configuration does not list."""
+    ignored_generations: Mapping[str, int]
+    """The declared `cert_generation` of each client that keeps another, because it is revoked."""
+
+
+@dataclass(frozen=True, slots=True)
 class RevocationPlan:
     """The client certificates that the members refuse after the update.
 
@@ -216,7 +227,12 @@ class RevocationPlan:
     added: tuple[str, ...]
     """The revocation entries of the inventory that some member does not have yet."""
     lifted: tuple[str, ...]
-    """The entries whose certificates the members accept again."""
+    """The entries of an unfinished update whose certificates the members accept again."""
+    permanent: PermanentRevocations
+    of_generations: Mapping[str, list[str]]
+    """The serial numbers of each client's revoked generations."""
+    absent: tuple[str, ...]
+    """The members that do not get `labels`, because the update leaves their machines out."""
     locked_out: tuple[str, ...]
     """The declared clients whose current certificate the update revokes."""
     incomplete_cas: tuple[int, ...]

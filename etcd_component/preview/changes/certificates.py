@@ -40,9 +40,10 @@ def revocations(plan: RevocationPlan) -> Iterator[str]:
     if plan.ending:
         yield f"the former certificates of {join_words(plan.ending)} are revoked for good"
     if plan.added:
-        yield f"certificates {join_words(plan.added)} are revoked"
+        yield f"certificates {join_words(plan.added)} are revoked for good"
     if plan.lifted:
-        yield f"certificates {join_words(plan.lifted)} are no longer revoked"
+        lifted = join_words(plan.lifted)
+        yield f"certificates {lifted} are no longer revoked, because their update did not finish"
 
 
 def _describe_cas(trust: TrustPlan) -> Iterator[str]:

@@ -128,6 +128,10 @@ class Pki(pulumi.ComponentResource):
             "ended": dict(planned.ended),
             "labels": list(planned.labels),
             "incomplete_cas": list(planned.incomplete_cas),
+            "permanent": list(planned.permanent.entries),
+            "omitted": list(planned.permanent.omitted),
+            "of_generations": dict(planned.of_generations),
+            "absent": list(planned.absent),
         }
         self.register_outputs(
             {

@@ -68,7 +68,7 @@ def read(state: LastUpdate, cluster: str, instances: Mapping[str, InstanceRecord
             name.removeprefix(prefix): _serials(state, name)
             for name in state.names(resource_types.CLIENT, prefix)
         },
-        revocations=_revocations(state, cluster, [*cas] if instances else []),
+        revocations=_revocations(state, cluster, instances, [*cas]),
         former_files={name: from_json(FormerFiles, each) for name, each in former.items()},
         is_certified=state.is_stashed(resource_names.record(cluster, "certified")),
         signing=frozenset(labels[0] for labels in _rotation_steps(state, cluster, "signs")),
@@ -125,14 +125,27 @@ def _rotation_steps(state: LastUpdate, cluster: str, step: str) -> Iterator[tupl
             yield tuple(re.findall(_LABEL, found[1]))
 
 
-def _revocations(state: LastUpdate, cluster: str, used_cas: Sequence[int]) -> Revocations:
+def _revocations(
+    state: LastUpdate, cluster: str, instances: Mapping[str, InstanceRecord], cas: Sequence[int]
+) -> Revocations:
     recorded = state.output(resource_types.PKI, cluster, "revocations") or {}
     if "ended" not in recorded:
         # Releases up to 0.4 forgot a client's certificates when they removed the client, so any CA
-        # in use may have signed certificates that the state lacks.
-        return Revocations(incomplete_cas=sorted(used_cas))
-    cas = [*map(int, recorded["incomplete_cas"])]
-    return Revocations(recorded["ended"], recorded["labels"], cas)
+        # in use may have signed certificates that the state lacks. They recorded the list's entries
+        # only with each member.
+        labels = {
+            entry for each in instances.values() if not each.lost for entry in each.revoked or ()
+        }
+        return Revocations(labels=sorted(labels), incomplete_cas=sorted(cas) if instances else [])
+    return Revocations(
+        ended=recorded["ended"],
+        labels=recorded["labels"],
+        incomplete_cas=[*map(int, recorded["incomplete_cas"])],
+        permanent=recorded.get("permanent", ()),
+        omitted=recorded.get("omitted", ()),
+        of_generations=recorded.get("of_generations", {}),
+        absent=recorded.get("absent", ()),
+    )
 
 
 def _serials(state: LastUpdate, name: str) -> Issued:

@@ -61,6 +61,14 @@ class Revocations:
     """The names of the revocations that every member's revocation list should contain."""
     incomplete_cas: Sequence[int] = ()
     """The generated CAs that may have signed client certificates which the state has forgotten."""
+    permanent: Sequence[str] = ()
+    """The `labels` that no edit lifts, without those that the last update has added."""
+    omitted: Sequence[str] = ()
+    """The `permanent` labels that the configuration of the last update did not list."""
+    of_generations: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """The serial numbers of each client's revoked generations."""
+    absent: Sequence[str] = ()
+    """The members that the last update left out, because their machines were down."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -393,8 +393,7 @@ BOTH = {"ca_trusted": (1, 2)}
             {"cert_days": 900},
             "all certificates are reissued, valid for 900 days (no restart)",
         ),
-        ({}, {"revoked": ("ab",)}, "certificates ab are revoked"),
-        ({"revoked": ("ab",)}, {}, "certificates ab are no longer revoked"),
+        ({}, {"revoked": ("ab",)}, "certificates ab are revoked for good"),
         (
             {},
             {"auth_token": "jwt"},
@@ -419,7 +418,7 @@ def test_a_revocation_is_reported_along_with_a_new_first_voter() -> None:
     new = Instance("etcd", 4, node("10.10.10.13"))
     first = dataclasses.replace(now, instances=(new, *now.instances))
     assert summary(after(3), first) == (
-        "Cluster etcd: etcd-4 (10.10.10.13) joins; certificates ab are revoked."
+        "Cluster etcd: etcd-4 (10.10.10.13) joins; certificates ab are revoked for good."
     )
 
 

@@ -1,6 +1,8 @@
 """Updates that issue a client's certificates, with real serial numbers."""
 
+import base64
 import itertools
+import json
 from dataclasses import replace
 
 from cryptography import x509
@@ -8,7 +10,7 @@ from cryptography import x509
 from etcd_component.model import Client, Permission, resource_types
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.program.recording import cluster, recorded
-from tests.unit.helpers.state.exported import export, with_client_certificates
+from tests.unit.helpers.state.exported import export, record_of, with_client_certificates
 from tests.unit.helpers.state.half_done import EMPTY
 
 TOOL = Client("tool", "generic", Permission("readwrite", "prefix", "/tool/"), login="certificate")
@@ -31,6 +33,13 @@ def certificate(state):
 def current(state):
     pem = certificate(state)["outputs"]["certPem"]
     return x509.load_pem_x509_certificate(pem.encode()).serial_number
+
+
+def revoked_serials(state):
+    """The serial numbers in the revocation list, which all members share."""
+    previous = parse(state)
+    (crl,) = {previous.stdin(f"{name}-tls").split()[-1] for name in record_of(previous).instances}
+    return set(json.loads(base64.b64decode(crl).partition(b": ")[2]))
 
 
 def up(model, before=EMPTY):

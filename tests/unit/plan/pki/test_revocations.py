@@ -1,8 +1,6 @@
 """A removal or a change of the login ends a client's certificates, whatever comes after it."""
 
-import base64
 import copy
-import json
 
 import pytest
 
@@ -18,22 +16,16 @@ from tests.unit.helpers.pki.client_certificates import (
     current,
     declared,
     resource,
+    revoked_serials,
     up,
 )
 from tests.unit.helpers.plan.checking import in_run
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
 from tests.unit.helpers.program.recording import cluster, record, serial
-from tests.unit.helpers.state.exported import export, record_of, with_client_certificates
+from tests.unit.helpers.state.exported import export, with_client_certificates
 from tests.unit.helpers.state.half_done import EMPTY, begun, exported, interrupted_exports
 
 CA, KEY = sample_ca.generate()
-
-
-def refused(state):
-    """The serial numbers in the revocation list, which all members share."""
-    previous = parse(state)
-    (crl,) = {previous.stdin(f"{name}-tls").split()[-1] for name in record_of(previous).instances}
-    return set(json.loads(base64.b64decode(crl).partition(b": ")[2]))
 
 
 def says(state, model):
@@ -71,9 +63,9 @@ def test_a_removal_ends_all_generations_and_renewals_for_good(login):
     ):
         assert says(state, model) == []
         state = up(model, state)
-        assert refused(state) == issued
+        assert revoked_serials(state) == issued
     assert says(state, cluster(3))
-    assert refused(up(cluster(3), state)) == {*issued, current(state)}
+    assert revoked_serials(up(cluster(3), state)) == {*issued, current(state)}
 
 
 @pytest.mark.parametrize("edit", [cluster(2), declared(login="password")])
@@ -85,10 +77,10 @@ def test_an_interrupted_end_holds_whether_it_is_continued_or_undone(edit):
     for point, state in [("begun", begun(before, after)), *interrupted_exports(before, after)]:
         is_installed |= point == "after etcd-2-tls"
         assert bool(says(state, edit)) != is_installed, point
-        assert refused(up(edit, state)) == {current(before)}, point
+        assert revoked_serials(up(edit, state)) == {current(before)}, point
         undone = up(declared(), state)
-        assert current(before) in refused(undone), point
-        assert current(undone) not in refused(undone), point
+        assert current(before) in revoked_serials(undone), point
+        assert current(undone) not in revoked_serials(undone), point
     assert plan_of(parse(begun(before, after)), declared()).pki.revocations.locked_out == ("tool",)
 
 
@@ -97,25 +89,20 @@ def test_the_update_after_a_change_of_the_login_changes_nothing():
     for login in ("password", "certificate"):
         state = up(declared(login=login), state)
         again = up(declared(login=login), state)
-        assert (current(again), refused(again)) == (current(state), refused(state))
-        assert current(state) not in refused(state)
+        assert (current(again), revoked_serials(again)) == (current(state), revoked_serials(state))
+        assert current(state) not in revoked_serials(state)
 
 
 def test_a_login_that_release_0_4_has_replaced_does_not_return():
     state = of_release_0_4(up(declared(login="password")))
     serials = resource(state, resource_types.LOCAL_COMMAND, "etcd:tool:serials-1")
     serials["outputs"]["stdout"] += " 1f"
-    assert refused(up(declared(), state)) == {0x1F}
+    assert revoked_serials(up(declared(), state)) == {0x1F}
 
 
 def test_a_certificate_ends_although_an_interrupted_update_has_not_noted_it():
     state = export(record(declared()), without=lambda each: "serials" in each.name, revealed=True)
-    assert refused(up(cluster(2), with_client_certificates(state))) == {serial("etcd:tool")}
-
-
-def test_only_a_declared_client_can_take_a_revocation_back():
-    state = up(declared(cert_generation=2, revoked=(1,)), up(declared()))
-    assert says(state, declared(cert_generation=2)) == ["certificates tool:1 are no longer revoked"]
+    assert revoked_serials(up(cluster(2), with_client_certificates(state))) == {serial("etcd:tool")}
 
 
 def test_a_login_that_returns_is_told_of_open_connections():
