@@ -25,6 +25,7 @@ from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.checks import BEFORE_CORRECTION, OF_MACHINES, CheckStage, run_stages
 from etcd_component.plan.delivery.early_edits import Evidence
+from etcd_component.plan.machines import personal_keys
 from etcd_component.plan.recovery import is_recovery
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import removals
@@ -32,6 +33,7 @@ from etcd_component.preview.changes.summary import summarize
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, run
 from etcd_component.resources.engine.declarations import Declarations
+from etcd_component.resources.engine.transport import KeyPolicy
 from etcd_component.resources.messages import node_warnings
 from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.resources.review import login_correction, machines, observation, planning
@@ -198,6 +200,8 @@ class UpdateReview:
             for plan in self._plan.clusters
         }
         self._run.state(ReviewedClusters).update(self.results)
+        if personal_keys.may_store(self._plan):
+            self._run.state(KeyPolicy).admits_unnamed = True
 
     def _start_reading_patroni(self, plan: ClusterPlan) -> PatroniBaseline | None:
         """In an update, read Patroni's keys in a thread while the resources are registered."""
