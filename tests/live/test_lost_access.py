@@ -1,6 +1,7 @@
 """Access that is taken away stays away, also for the watches that were open."""
 
 import contextlib
+from http.client import HTTPSConnection
 
 import pytest
 
@@ -10,6 +11,7 @@ from dev.waiting import eventually
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from tests.live.cert_logins import TOOL, assert_cannot_connect, client_of
 from tests.live.conftest import inventory
+from tests.live.hosts import write_hosts
 from tests.live.patroni_pair import client_with_hosts, pair, same_primary, start_with_hosts
 from tests.live.runs import words
 from tests.live.watches import assert_ends, deliver, watch_gateway, watching
@@ -92,6 +94,31 @@ def test_an_interrupted_removal_and_a_pruned_user_lose_their_watches(
     stack.up()
     assert_ends(thread)
     assert processes(nodes, 3) == running
+    assert "may still be open" not in words(stack.preview("--expect-no-changes"))
+
+
+@pytest.mark.slow
+def test_a_learner_disconnects_and_a_member_that_is_down_stays_pending(nodes, project, client_of):
+    hosts = {1: {}, 2: {}, 3: {}, 4: {"etcd_learner": True}}
+    stack = project.running(inventory(nodes, 3))
+    write_hosts(stack, nodes, hosts, etcd_clients={"tool": WITH_PASSWORD})
+    stack.up()
+    context = client_of(stack, "tool").context()
+    with contextlib.closing(HTTPSConnection(nodes.address(3), 2379, context=context)) as learner:
+
+        def version():
+            learner.request("GET", "/version")
+            return learner.getresponse().read()
+
+        assert b"etcdserver" in version()
+        nodes.kill(FIRST + 2)
+        stack.edit(etcd_clients={})
+        assert "may still be open on etcd-3: " in words(stack.up())
+        with pytest.raises(OSError):
+            version()
+    nodes.start(FIRST + 2)
+    assert "may still be open on etcd-3;" in words(stack.preview())
+    assert "may still be open" not in words(stack.up())
     assert "may still be open" not in words(stack.preview("--expect-no-changes"))
 
 
