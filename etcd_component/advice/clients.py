@@ -406,7 +406,6 @@ LOST_ACCESS = Need(
     "a user, role, permission, password or certificate is taken away",
     afterwards=(ClientStep(ALL, RECONNECT),),
 )
-RETURNING_LOGIN = LOST_ACCESS
 TAKE_ACCESS_AWAY = frozenset({
     *(AUTHENTICATION, REVOCATION, LOCKOUT, ENDED_CERTIFICATES, OTHER_LOGIN),
     *(PASSWORD, ROOT_PASSWORD, LOST_PERMISSIONS, REMOVED_USER, PRUNING),

@@ -180,10 +180,14 @@ class Disconnect:
                 del self.pending[member.name]
         cause = ", ".join(dict.fromkeys(faults.values()))
         if done := [name for name in faults if name not in self.pending]:
-            display.summary(
-                f"Cluster {self._plan.cluster.name}: restarted {join_words(done)} to end the"
-                f" watches of removed access, because connections cannot be closed there ({cause})."
+            text = Text(
+                "Cluster {name}: restarted {done} to end the watches of removed access, because"
+                " connections cannot be closed there ({cause}).",
+                name=self._plan.cluster.name,
+                done=join_words(done),
+                cause=cause,
             )
+            display.summary(render(text, self._plan.cluster.terms))
         if left := [name for name in faults if name in self.pending]:
             reason = Text(
                 "connections cannot be closed there ({cause}), and the restart stays pending:"

@@ -105,9 +105,9 @@ def test_a_certificate_ends_although_an_interrupted_update_has_not_noted_it():
     assert revoked_serials(up(cluster(2), with_client_certificates(state))) == {serial("etcd:tool")}
 
 
-def test_a_login_that_returns_is_told_of_open_connections():
+def test_a_login_that_returns_closes_the_open_connections():
     removed = up(cluster(2), up(declared()))
-    assert rows(removed, declared()) == [table.NEW_CLIENT, table.RETURNING_LOGIN]
+    assert rows(removed, declared()) == [table.NEW_CLIENT, table.LOST_ACCESS]
 
 
 def test_forgotten_certificates_are_mentioned_until_their_ca_is_gone():
