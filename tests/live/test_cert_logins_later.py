@@ -118,7 +118,7 @@ def test_restore_revives_no_revoked_or_replaced_login(nodes, project, client_of)
     stack.edit(etcd_clients={"tool": TOOL | {"login": "password"}})
     stack.up()
     stack.edit(etcd_restore={"from": "latest", "number": 1})
-    assert "unmanaged: user leaked+cert" in words(stack.up())
+    assert "removed again from the restored data: user leaked+cert, tool+cert" in words(stack.up())
     for each in (leaked, renewed, former):
         assert_cannot_connect(each)
     assert_needs_its_password(client_of(stack, "tool"), "/tool/a")

@@ -57,4 +57,4 @@ def test_the_former_login_works_until_the_server_is_back(nodes, project, connect
     assert users() == {"pg-next"}
     stack.edit(etcd_restore={"from": backup, "number": 2})
     stack.up()
-    assert "pg+interim-1" not in users()
+    assert users() == {"pg-next"}

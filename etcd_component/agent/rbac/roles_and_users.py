@@ -7,6 +7,7 @@ client logs in as a temporary "interim user" with the same roles.
 
 from __future__ import annotations
 
+import time
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -31,6 +32,7 @@ from etcd_component.etcd_api.errors import (
 from etcd_component.shared.access.hold import Hold, interim_users, lasting_user
 from etcd_component.shared.access.names import Names
 from etcd_component.shared.access.permissions import merge_grants, parse_permissions
+from etcd_component.shared.access.removed import RemovedAccess
 from etcd_component.shared.adoption import found
 from etcd_component.shared.io.files import atomic_write
 from etcd_component.shared.io.output import Refusal, doing, note_event, refuse, refusing, say, warn
@@ -133,6 +135,8 @@ def _handle_unmanaged(
         users = [decide.drop_user(name) for name in more.users]
         apply_steps(session, [*users, *(decide.drop_role(name) for name in more.roles)])
         note_event(ACCESS_REMOVED)
+        for event in RemovedAccess.at(time.time(), more).as_events():
+            note_event(event)
         say(f"removed unmanaged {more}")
     else:
         adoption = state.adoption

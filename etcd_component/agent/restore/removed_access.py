@@ -126,7 +126,7 @@ def remove(session: Session, name: str, outcome: Revival, current: MemberReading
     if is_done and deleted:
         say(f"{name}: removed again from the restored data: {deleted}")
     if is_done and replaced:
-        say(f"{name}: kept as created by hand after the stack's removal: {replaced}")
+        say(f"{name}: once removed, but kept as in the replaced data: {replaced}")
 
 
 def _role_copies(replaced: Names, current: MemberReading) -> Iterator[AccessStep]:

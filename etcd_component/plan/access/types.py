@@ -6,6 +6,8 @@ from typing import Literal, NamedTuple
 from etcd_component.advice.clients import Need
 from etcd_component.model import Authority, Client
 from etcd_component.shared.access.names import Names
+from etcd_component.shared.access.removed import RemovedAccess
+from etcd_component.shared.restore.access_rules import AccessRules
 from etcd_component.state.records.disconnects import UNTRIED, Disconnects
 
 __all__ = ["UNTRIED", "Disconnects"]
@@ -57,6 +59,21 @@ class CertLoginsPlan:
 
 
 @dataclass(frozen=True, slots=True)
+class RemovedAccessPlan:
+    """The users and roles that the stack has removed, which no restore may bring back."""
+
+    finished: RemovedAccess
+    """The removals of earlier updates."""
+    pending: Names
+    """The users and roles that this update removes, or that a credential rotation still holds."""
+    in_restore: AccessRules
+    """What a restore applies to the restored data.
+
+    Pending removals are not part of it. They keep their own steps, under the rule for Patroni.
+    """
+
+
+@dataclass(frozen=True, slots=True)
 class AccessPlan:
     """What the update does to the users, roles and passwords of a cluster."""
 
@@ -69,6 +86,7 @@ class AccessPlan:
     removed: tuple[AccessEntry, ...]
     dropped: tuple[AccessEntry, ...]
     """The users and roles to delete in etcd, with a client's former user if its login changes."""
+    removals: RemovedAccessPlan
     switching_clients: tuple[Client, ...]
     """The clients that change from a password to a login by certificate, or back."""
     password_changes: tuple[str, ...]

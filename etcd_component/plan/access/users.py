@@ -5,6 +5,7 @@ from typing import Any
 
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, declared_name
 from etcd_component.model import ROOT, Client, Cluster, Permission
+from etcd_component.plan.access import removed_access
 from etcd_component.plan.access.types import (
     AccessEntry,
     AccessPlan,
@@ -47,6 +48,7 @@ def build_plan(
         ),
         removed=_group_by_client((each for each in former if each not in new), _clients(before)),
         dropped=dropped,
+        removals=removed_access.build_plan(previous, cluster, dropped),
         switching_clients=tuple(_switching_clients(before, cluster)),
         password_changes=(*generated, *edited),
         has_uncompared_passwords=any(given.get(name) is None for name in configured),

@@ -8,6 +8,7 @@ from etcd_component.model import Cluster, Restore
 from etcd_component.plan.types import ClusterPlan, RestorePlan
 from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.shared.backups.backup_names import BackupName
+from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.election_hold import HOW_TO_END_EACH
 from etcd_component.shared.values.times import format_utc, how_old
 from etcd_component.text.words import join_words, sentence, some_of
@@ -40,6 +41,7 @@ def describe_replacement(plan: ClusterPlan, restore: RestorePlan, others: Sequen
     rows = [
         ("Also", others),
         ("Lost", [*_losses(plan, restore)]),
+        ("Removed again", [*_removals(plan, wanted)]),
         ("Kept", [*_copies(plan, restore)]),
         ("PostgreSQL", [*_effects_on_patroni(restore)]),
         *(("To do", [each]) for each in fence_warnings(restore)),
@@ -58,6 +60,13 @@ def _losses(plan: ClusterPlan, restore: RestorePlan) -> Iterator[str]:
         yield "other programs' locks and keys on a lease return for one TTL"
     if _has_data(plan) and plan.cluster.settings.backup and not restore.backs_up_first:
         yield "THE CURRENT DATA IS NOT BACKED UP (skip_backup)"
+
+
+def _removals(plan: ClusterPlan, wanted: Restore) -> Iterator[str]:
+    backup = BackupName.parse(wanted.backup)
+    removed = plan.access.removals.in_restore.removed
+    if names := removed.removed_since(backup.taken if backup else 0):
+        yield f"{printable(str(names))}, unless created again by hand or needed by Patroni"
 
 
 def _copies(plan: ClusterPlan, restore: RestorePlan) -> Iterator[str]:

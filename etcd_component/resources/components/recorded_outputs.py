@@ -9,7 +9,7 @@ from etcd_component.model import deprecated, resource_names
 from etcd_component.plan.access.types import DisconnectPlan
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine.placeholders import mask, mask_derived
-from etcd_component.resources.steps import rotation_record
+from etcd_component.resources.steps import removed_access_record, rotation_record
 from etcd_component.resources.steps.cluster_resources import ClusterResources
 from etcd_component.state import formats
 
@@ -23,6 +23,7 @@ def recorded_outputs(children: ClusterResources, *, protect: bool, retain: bool)
         "endpoints": mask(children.endpoints),
         "desired": children.desired.apply(lambda known: mask_derived(str(known), known)),
         **rotation_record.outputs(plan.delivery, children.deliveries.left),
+        "removed_access": removed_access_record.output(plan),
         "backup_key": key and pulumi.Output.secret(mask([key.recipient, key.identity])),
         "options": _options(plan, protect=protect, retain=retain),
     }

@@ -46,8 +46,9 @@ def register(
     Return the seed's `restore-switch` first, and then the last step of each other member. After
     these steps, members can join the restored cluster.
 
-    Root and the users get the stack's passwords, whatever they were in the backup. The steps of a
-    finished restore stay in the state as they are, whatever happens to the machines.
+    Root and the users get the stack's passwords, whatever they were in the backup, and the users
+    that the stack has removed stay removed. The steps of a finished restore stay in the state as
+    they are, whatever happens to the machines.
     """
     cluster, restore, root = context.cluster, context.plan.restore, context.root
     if restore is None:
@@ -108,7 +109,10 @@ def _prepare(
         ("--request", restore.request),
         _peers(cluster),
     ]
-    secrets: dict[str, Any] = {"identities": [key.identity for key in wanted.keys]}
+    secrets: dict[str, Any] = {
+        "identities": [key.identity for key in wanted.keys],
+        "access": asdict(context.plan.access.removals.in_restore),
+    }
     if wanted.file:
         # Relative to the login's home.
         path = f"{DIRECTORY}/{model.name}-{model.node.address}-restore-{wanted.number}.db"

@@ -8,6 +8,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.model import resource_names, resource_types, stored_servers
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.decoding import from_json
+from etcd_component.shared.access.removed import RemovedAccess
 from etcd_component.shared.io.proxy import LOGIN_NAME
 from etcd_component.shared.machine.node_services import BACKUP
 from etcd_component.state import release_0_1
@@ -63,6 +64,7 @@ def cluster_record(state: LastUpdate, cluster: str, names: Sequence[str]) -> Clu
                 resource_types.SERVERS, resource_names.servers(cluster), stored_servers.OUTPUT
             )
         ),
+        removed_access=_removed_access(state, cluster),
         endpoints=tuple(outputs.get("endpoints") or ()),
         installed_backup=backup,
         backup_key=backup_key if isinstance(backup_key, list) else (),
@@ -106,6 +108,15 @@ def _left_behind(state: LastUpdate, cluster: str) -> tuple[LeftBehind, ...]:
         if name.endswith(STASH_SUFFIX)
     )
     return tuple(sorted(LeftBehind(*value) for value in values if isinstance(value, list)))
+
+
+def _removed_access(state: LastUpdate, cluster: str) -> RemovedAccess:
+    """Return the recorded removals, with the unmanaged names that the last `declare` has pruned."""
+    recorded = state.output(resource_types.CLUSTER, cluster, "removed_access") or {}
+    step = state.commands.get(resource_names.declared_access(cluster))
+    return RemovedAccess.from_json(recorded) | RemovedAccess.from_events(
+        step.stdout if step else ""
+    )
 
 
 def _backup(state: LastUpdate, instances: _Instances) -> Mapping[str, Any]:

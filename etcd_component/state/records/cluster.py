@@ -13,6 +13,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.model import Delivery, Instance, releases
 from etcd_component.model.decoding import from_json
 from etcd_component.model.zones import Zones
+from etcd_component.shared.access.removed import RemovedAccess
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.state.records.access import AccessRecord
 from etcd_component.state.records.adoption import AdoptionRecord
@@ -73,6 +74,8 @@ class ClusterRecord:
 
     Empty if they cannot be decrypted.
     """
+    removed_access: RemovedAccess = field(default_factory=RemovedAccess)
+    """The users and roles that updates have removed from etcd, and that a backup may still have."""
     endpoints: tuple[str, ...] = ()
     installed_backup: Mapping[str, Any] = field(default_factory=dict, repr=False)
     """The backup settings as they are installed on the nodes, with keys; empty without backups."""

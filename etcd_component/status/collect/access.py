@@ -77,14 +77,11 @@ def fetch(call: Call) -> UsersAndRoles:
     )
 
 
-def describe_unmanaged(desired: UsersAndRoles, actual: UsersAndRoles, hold: Hold) -> str:
-    """Describe the users and roles that are neither declared nor kept by a credential rotation.
-
-    The text reads like `user a and role b, c`, and is empty if there are none.
-    """
+def find_unmanaged(desired: UsersAndRoles, actual: UsersAndRoles, hold: Hold) -> Names:
+    """Return the users and roles that are neither declared nor kept by a credential rotation."""
     present = Names(tuple(sorted(actual.users)), tuple(sorted(actual.roles)))
     present = present.excluding(hold.select_held(present))
-    return str(present.excluding(Names(tuple(desired.users), tuple(desired.roles))))
+    return present.excluding(Names(tuple(desired.users), tuple(desired.roles)))
 
 
 def describe_differences(desired: UsersAndRoles, actual: UsersAndRoles) -> Iterator[str]:

@@ -21,6 +21,7 @@ from etcd_component.plan.access import former_files
 from etcd_component.plan.destroy.erased_members import Remains, find_remains
 from etcd_component.render import desired_state
 from etcd_component.shared.access.hold import Hold
+from etcd_component.shared.access.names import Names
 from etcd_component.shared.adoption.found import PIGSTY
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.protocol.facts import FormerMember
@@ -164,6 +165,8 @@ class DesiredCluster:
     """The outdated files that each client without `hosts` may still have, by client name."""
     hosted: tuple[HostedClient, ...] = field(default=(), repr=False)
     """The clients with `hosts`, which are the servers to which an update writes their files."""
+    removed_access: Names = field(default_factory=Names)
+    """The users and roles that the stack has removed."""
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
     pending_disconnects: Mapping[str, int] = field(default_factory=dict)
     """The members that may have connections from before a removal; see `Disconnects.pending`."""
@@ -298,6 +301,7 @@ def build_if_formed(record: ClusterRecord) -> DesiredCluster | None:
         },
         outdated_files=former_files.find_outdated(record),
         hosted=tuple(hosted_clients(record)),
+        removed_access=record.removed_access.names,
         rotations=record.access.rotations,
         pending_disconnects=record.access.disconnects.pending,
         restored=record.restored,

@@ -73,6 +73,13 @@ UNMANAGED = FindingType(
     "A note: etcd has [unmanaged users or"
     " roles](../clients/access.md#users-and-roles-missing-from-the-inventory).",
 )
+REMOVED_ACCESS = FindingType(
+    "removed-access",
+    Section.OTHER,
+    "A note: etcd has a user or role that the stack has removed. It was created again by hand, or"
+    " [a restore has kept it](../emergencies/restore.md#users-and-roles).",
+    hidden_by=Condition.UPDATE,
+)
 
 _AUTH_ON = Remedy("set {edit}", edit=Edit("etcd_auth", value=True), up=UP)
 _CHECK_LOGIN = Remedy(
@@ -193,7 +200,16 @@ def _access_findings(observation: Observation, first: Row) -> Iterator[StatusFin
     for message in access.describe_differences(desired, actual):
         yield first.repair_finding(ACCESS, message)
     hold = next((each.files.hold for each in observation.cluster.members if each.files), Hold())
-    if names := access.describe_unmanaged(desired, actual, hold):
+    unmanaged = access.find_unmanaged(desired, actual, hold)
+    if removed := unmanaged.among(observation.cluster.removed_access):
+        message = Text("removed by this stack, but in etcd: {names}", names=str(removed))
+        advice = Text(
+            "a restore keeps a login that Patroni may need. Unless Patroni or another program logs"
+            " in with it, run {deletion}",
+            deletion=removed.deletion,
+        )
+        yield StatusFinding(REMOVED_ACCESS, message, by_hand(Action.DECIDE, advice), note=True)
+    if names := str(unmanaged.excluding(removed)):
         remedy = unmanaged_advice(serves_pigsty=observation.cluster.serves_pigsty)
         message = Text("not in the {inventory}: {names}", names=names)
         yield StatusFinding(UNMANAGED, message, remedy, note=True)

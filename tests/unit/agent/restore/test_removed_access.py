@@ -11,7 +11,7 @@ import pytest
 from etcd_component.agent.decide import revival
 from etcd_component.agent.decide.current_scopes import Current, MemberReading
 from etcd_component.agent.decide.node_state import Prepared
-from etcd_component.agent.decide.revival import Revival, RestoredAccess
+from etcd_component.agent.decide.revival import RestoredAccess, Revival
 from etcd_component.agent.restore import removed_access, root
 from etcd_component.agent.runtime import markers
 from etcd_component.shared.access.names import Names

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from etcd_component import model
+from etcd_component.model import resource_types
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import access, desired
 from etcd_component.status.results import Observation
@@ -82,6 +83,18 @@ def test_users_and_roles_are_compared_with_the_declared_ones(with_access: Observ
     assert other == "role app has other permissions than declared"
     (gone,) = access.describe_differences(declared, access.UsersAndRoles({}, declared.roles))
     assert gone == "user zoe is missing"
+
+
+def test_a_removed_user_that_etcd_has_again_is_named_with_its_deletion() -> None:
+    state = exported(cluster(1))
+    (component,) = (each for each in state["resources"] if each["type"] == resource_types.CLUSTER)
+    component["outputs"]["removed_access"] = {"users": {"zoe": 5, "gone": 5}}
+    (desired_cluster,) = desired.read(state, "test")
+    actual = access.UsersAndRoles({"zoe": frozenset(), "stranger": frozenset()}, {})
+    removed, other = analyze(with_actual_access(healthy(desired_cluster), actual)).findings
+    assert removed.message.startswith("removed by this stack, but in etcd: user zoe;")
+    assert removed.message.endswith("run `etcdctl user delete zoe`")
+    assert other.message.startswith("not in the inventory: user stranger;")
 
 
 def test_access_is_not_compared_before_an_update_has_created_it() -> None:
