@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from etcd_component.observe.clients import client_servers, known_members, patroni
+from etcd_component.observe.connections import sudo_settings
 from etcd_component.observe.nodes import clocks, installed_instances, unreachable
 from etcd_component.observe.restore import restore_file
 from etcd_component.plan.engine.replace_option import replaced_members
@@ -11,6 +12,8 @@ from etcd_component.plan.types import StackPlan
 
 def observe(plan: StackPlan, *, may_connect: bool = True) -> StackPlan:
     """Return the plan with the observations that the checks of `CheckStage.EDIT` read."""
+    if may_connect:
+        plan = sudo_settings.observe_servers(plan)
     seen = plan.observed
     if plan.run.can_check_restores:
         seen = replace(seen, snapshots=restore_file.observe(plan))

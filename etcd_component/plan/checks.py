@@ -38,6 +38,7 @@ from etcd_component.plan.machines import (
     replaced_machines,
     running_etcd,
     ssh_logins,
+    sudo_logs,
     unreachable,
 )
 from etcd_component.plan.members import deletions, learners, lost_voters, moves, removals
@@ -80,7 +81,7 @@ class CheckStage(Enum):
     UNDO_DESTROY = auto()
     """SSH logins were tried on the members that this update removes after a failed destroy."""
     CONNECTIONS = auto()
-    """SSH ports and uploads were tried."""
+    """SSH ports and uploads were tried, and sudo has listed its settings."""
     OBSERVED = auto()
     """The plan has been completed with all observations of the machines."""
     PREDICTION = auto()
@@ -94,6 +95,8 @@ class CheckStage(Enum):
     They have also probed the voters. They do both only if the update may invalidate Patroni's auth
     tokens. The rule for Patroni is applied here.
     """
+    SUDO = auto()
+    """It is known whether the update is a recovery, and no step has sent a secret yet."""
     CORRECTED_LOGINS = auto()
     """An update has rewritten the faulty logins that STORED_LOGINS found.
 
@@ -128,6 +131,7 @@ OF_MACHINES: Final = frozenset(
         CheckStage.UNDO_DESTROY,
         CheckStage.CONNECTIONS,
         CheckStage.STORED_LOGINS,
+        CheckStage.SUDO,
         CheckStage.CORRECTED_LOGINS,
     }
 )
@@ -185,7 +189,11 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
     CheckStage.MACHINES: [readiness.refuse_unusable],
     CheckStage.ABSENT: [unreachable.refuse_without_spare_voter],
     CheckStage.UNDO_DESTROY: [deletions.refuse_leaving_without_login],
-    CheckStage.CONNECTIONS: [connections.refuse_silent_ports, connections.refuse_failing_uploads],
+    CheckStage.CONNECTIONS: [
+        connections.refuse_silent_ports,
+        connections.refuse_failing_uploads,
+        sudo_logs.refuse_before_inspection,
+    ],
     CheckStage.OBSERVED: [
         restore_refusals.refuse_if_done_elsewhere,
         running_etcd.warn_if_in_the_way,
@@ -198,6 +206,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(lost_voters.refuse_removal_without_quorum),
     ],
     CheckStage.STORED_LOGINS: [rule.refusals],
+    CheckStage.SUDO: [sudo_logs.check],
     CheckStage.CORRECTED_LOGINS: [rule.refusals, deletions.refuse_losing_sound_data],
     CheckStage.ADVICE: [
         _each_cluster(adopted_settings.warn_if_auth_is_off),

@@ -17,6 +17,7 @@ from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.ssh.connections.probe import Answer
 from etcd_component.ssh.diagnosis.failures import Failure
+from etcd_component.ssh.sudo.sudo_listing import Account, SudoSettings
 
 Occupants = Mapping[tuple[str, str], str]
 """The instance of the stack that each machine was seen to hold, by cluster and address."""
@@ -88,6 +89,8 @@ class UploadTrial:
     sftp_fault: str = ""
     is_roots_home: bool = False
     """The unusable home directory is root's for any SSH user, so another login would not help."""
+    sudo: SudoSettings | None = field(default=None, compare=False)
+    """The settings of the login's sudo, which the test lists too; None if it has not run."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -232,6 +235,8 @@ class Observations:
     silent_ports: Sequence[SilentPort] = ()
     uploads: Mapping[str, UploadTrial] = field(default_factory=dict)
     """The results of the upload tests, by the name of the instance or of the monitor."""
+    sudo: Mapping[Account, SudoSettings] = field(default_factory=dict)
+    """The settings of sudo on the machines that are about to get secrets."""
     to_adopt: Mapping[str, Mapping[str, Found]] = field(default_factory=dict)
     """The members that still run as before their adoption, by cluster and instance."""
     stopped_in_adoption: Collection[str] = ()

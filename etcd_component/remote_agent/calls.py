@@ -20,7 +20,7 @@ from etcd_component.debug_log import children
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Instance, Login
 from etcd_component.model.decoding import from_json
-from etcd_component.remote_agent import command_line
+from etcd_component.remote_agent import command_line, sudo_probe
 from etcd_component.remote_agent.call_table import CALLS, GUEST, UPLOADS, Call
 from etcd_component.shared.io.output import AskAnother
 from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS
@@ -137,10 +137,17 @@ class Agent:
         return _parse_answer(self, call, ended)
 
 
-def run_guest(login: Login, requests: str = "[]", seconds: float = GUEST.seconds) -> CallAnswer:
-    """Run the guest on a server with these JSON requests. Raises CallError."""
+def run_guest(
+    login: Login, requests: str = "[]", seconds: float = GUEST.seconds, *, lists_sudo: bool = False
+) -> CallAnswer:
+    """Run the guest on a server with these JSON requests. Raises CallError.
+
+    With `lists_sudo`, the answer's output is for `sudo_probe.read`.
+    """
     server = Agent(login)
     line, program = command_line.guest(sudo=login.sudo)
+    if lists_sudo:
+        line, seconds = sudo_probe.with_listing(line, login), seconds + sudo_probe.extra_time(login)
     with _connecting(server):
         ended = client.run_once(login, line, program + requests.encode(), seconds)
     if ended[0] == NOT_ROOT_STATUS:
@@ -153,12 +160,14 @@ def run_guest(login: Login, requests: str = "[]", seconds: float = GUEST.seconds
 def run_uploads_script(node: SshClient, sizes: Sequence[int], stdin: str) -> tuple[str, CallAnswer]:
     """Run `first_contact/uploads.py`; return the startup files' output and the answer.
 
-    Raises CallError.
+    The answer's output is for `sudo_probe.read`. Raises CallError.
     """
     agent = Agent(node)
     line, script = command_line.script("uploads", [*map(str, sizes)], sudo=node.login.sudo)
+    line = sudo_probe.with_listing(line, node.login)
+    seconds = UPLOADS.seconds + sudo_probe.extra_time(node.login)
     with _connecting(agent):
-        done = client.run_session(node, line, script + stdin.encode(), UPLOADS.seconds)
+        done = client.run_session(node, line, script + stdin.encode(), seconds)
     return done.greeting, _parse_answer(agent, UPLOADS, (done.status, done.stdout, done.stderr))
 
 

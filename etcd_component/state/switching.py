@@ -5,7 +5,7 @@ The conversion performs no I/O. The state's secrets must be plain text.
 
 import ipaddress
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any
 
 from etcd_component.debug_log.errors import expecting
@@ -184,7 +184,7 @@ def _with_servers(resource: _Resource, logins: Mapping[RecordedMachine, Login]) 
         return resource
 
     def switched(server: Node) -> Node:
-        return replace(server, login=logins.get(_as_server(server), server.login))
+        return server.with_new_login(logins.get(_as_server(server), server.login))
 
     before = stored_servers.decode(reveal(outputs[stored_servers.OUTPUT]))
     text = stored_servers.encode({n: each.with_each_server(switched) for n, each in before.items()})

@@ -1,13 +1,13 @@
-"""With the manual's exemption no secret reaches sudo's I/O log, and without it we warn."""
+"""No first secret reaches sudo's I/O log: an update refuses, and its exemption ends the logging."""
 
 import pytest
 
 from dev.driver.secrets import secret_patterns
-from dev.nodes.inspection import FIRST, shell
+from dev.nodes.inspection import FIRST, shell, traces
 from dev.nodes.login_faults import follow_sudo_advice, sudo_rules
+from etcd_component.remote_agent import sudo_probe
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.ssh import Login, client
-from etcd_component.ssh.sudo import sudo_listing
 from tests.live.conftest import inventory
 from tests.support.instructions import documented
 from tests.support.running.waiting import NEVER
@@ -22,6 +22,21 @@ Cmnd_Alias ETCD = /usr/local/sbin/etcd-node, /usr/local/sbin/etcd-monitor
 Defaults!ETCD !log_input, !log_output
 {RULE}"""
 
+FROM_OUTPUTS = """
+import os, pulumi_command
+from etcd_component import EtcdCluster
+
+def made(name):
+    return pulumi_command.local.Command(name, create="printf " + os.environ[name]).stdout
+
+app = {"kind": "generic", "prefix": "/a/", "hosts": [made("SERVER")], "owner": "root"}
+EtcdCluster("etcd", {
+    "nodes": [{"seq": 1, "address": made("NODE")}],
+    "ssh": {"user": "admin"},
+    "clients": {"app": app},
+})
+"""
+
 
 def take_log(lab, number):
     """Return the text in the compressed files of sudo's log, and delete them."""
@@ -29,25 +44,39 @@ def take_log(lab, number):
     return shell(lab, number, f"mkdir -p /var/log/sudo-io; {unpack}; rm -r /var/log/sudo-io")
 
 
+def logged(lab, project, number):
+    """Return the secrets in sudo's log, and delete the log. A refused update stores none."""
+    text = take_log(lab, number)
+    return {each for each in (*secret_patterns(project.secrets), "PRIVATE KEY") if each in text}
+
+
+def client_on(address):
+    return {"kind": "generic", "prefix": "/a/", "hosts": [address], "owner": "root"}
+
+
+def refusal(outcome):
+    assert (outcome.status != 0, "would write passwords" in outcome.text) == (True, True), (
+        outcome.text
+    )
+    return outcome.text
+
+
 @pytest.mark.parametrize("transport", ["openssh", "builtin"])
 def test_the_life_of_a_cluster_leaves_no_secret_in_the_log(nodes, project, transport):
-    app = {"kind": "generic", "prefix": "/a/", "hosts": [nodes.address(1)], "owner": "root"}
+    app = client_on(nodes.address(1))
     declared = inventory(
         nodes, 1, etcd_clients={"app": app}, etcd_backup=True, etcd_safeguard=False
     )
     stack = project.stack({"sshUser": "admin", "sshTransport": transport} | declared)
-    in_manual = documented.sudo_exemption()
+    in_manual = documented.sudo_exemption().replace("LOGIN", "admin")
 
-    def logged(number):
-        text = take_log(nodes, number)
-        return {each for each in secret_patterns(project.secrets) if each in text}
+    def take_secrets():
+        return [logged(nodes, project, number) for number in (FIRST, SERVER)]
 
-    def exempt():
-        warned = stack.preflight()
-        assert warned.status == 0, warned.text
-        assert warned.text.count(in_manual.replace("LOGIN", "admin")) == 2, warned.text
+    def exempt(advice):
+        assert in_manual in advice
         for number in FIRST, SERVER:
-            follow_sudo_advice(nodes, number, warned.text)
+            follow_sudo_advice(nodes, number, advice)
 
     def replace_secrets(generation):
         stack.edit(
@@ -55,28 +84,104 @@ def test_the_life_of_a_cluster_leaves_no_secret_in_the_log(nodes, project, trans
             etcd_cert_generation=generation,
             etcd_clients={"app": app | {"password_generation": generation}},
         )
-        stack.up()
+        return stack.up().text
 
     with sudo_rules(nodes, FIRST, BY_COMMAND), sudo_rules(nodes, SERVER, BY_COMMAND):
-        exempt()
-        assert "sudo records" not in stack.preflight().text
-        stack.up()
-        assert "etcd-1" in stack.status().text
-        assert logged(FIRST) == logged(SERVER) == set()
+        for refused in refusal(stack.preflight()), refusal(stack.up(check=False)):
+            assert f"etcd-1 ({nodes.address(0)}), server {nodes.address(1)}: sudo" in refused
+        assert (take_secrets(), traces(nodes, FIRST)) == ([set(), set()], [])
 
-        # The search can fail: with the exemption by command alone, it finds secrets.
+        exempt(refused)
+        assert "sudo records" not in stack.preflight().text + stack.up().text
+        assert "etcd-1" in stack.status().text
+        assert take_secrets() == [set(), set()]
+
+        # Machines that have had secrets only cause a warning. The search finds their secrets.
         for number in FIRST, SERVER:
             shell(nodes, number, "sed -i /^Defaults:admin/d /etc/sudoers")
-        replace_secrets(2)
+        warned = replace_secrets(2)
+        for place in f"etcd-1 ({nodes.address(0)})", f"server {nodes.address(1)}":
+            assert f"{place}: sudo records the input of admin, so" in warned
         key = secret_patterns([shell(nodes, SERVER, "cat /etc/etcd-client/app/client.key")])
-        assert key & logged(SERVER)
-        on_member = logged(FIRST)
+        on_member, on_server = take_secrets()
+        assert key & on_server
         assert transport == "builtin" or stack.output("root_password") in on_member
 
-        exempt()
-        replace_secrets(3)
+        exempt(warned)
+        take_secrets()
+        assert "sudo records" not in replace_secrets(3)
         stack.destroy()
-        assert logged(FIRST) == logged(SERVER) == set()
+        assert take_secrets() == [set(), set()]
+
+
+def test_added_machines_are_refused_and_a_recovery_skips_the_server(nodes, project, connect):
+    stack = project.stack({"sshUser": "admin"} | inventory(nodes, 1))
+    stack.up()
+    before, address = stack.config, nodes.address(1)
+
+    def has_files():
+        return "PRIVATE KEY" in shell(nodes, SERVER, "cat /etc/etcd-client/app/*.key || true")
+
+    with sudo_rules(nodes, SERVER, f"Defaults log_input\n{RULE}"):
+        stack.write(before | inventory(nodes, 2))
+        assert f"etcd-2 ({address}): sudo" in refusal(stack.up(check=False))
+        stack.write(before | {"etcd_monitor": {"host": address}})
+        assert f"monitor ({address}): sudo" in refusal(stack.up(check=False))
+        stack.write(before)
+        stack.edit(etcd_clients={"app": client_on(address)})
+        assert f"server {address}: sudo" in refusal(stack.preview(check=False))
+
+        shell(nodes, FIRST, "systemctl stop etcd")
+        config = stack.config
+        config["inventory"]["etcd"]["hosts"][nodes.address(0)]["etcd_repair"] = 1
+        stack.write(config)
+        assert "it gets no files, because sudo records" in stack.up().text
+        connect(stack).assert_one_healthy_cluster("etcd-1")
+
+        # The state lists the server now, and yet nothing sends it a secret.
+        stack.action("relogin")
+        assert "sudo records" in stack.status().text
+        refused = refusal(stack.up(check=False))
+        assert (has_files(), logged(nodes, project, SERVER)) == (False, set())
+
+        follow_sudo_advice(nodes, SERVER, refused)
+        stack.up()
+        assert (has_files(), stack.status().status) == (True, 0)
+        assert logged(nodes, project, SERVER) == set()
+
+
+@pytest.fixture
+def from_outputs(nodes, project):
+    file = project.program / "__main__.py"
+    text = file.read_text()
+    file.write_text(FROM_OUTPUTS)
+    stack = project.stack({})
+    stack.environment |= {"NODE": nodes.address(0), "SERVER": nodes.address(1)}
+    yield stack
+    file.write_text(text)
+
+
+def test_machines_that_only_the_update_knows_get_no_secret(nodes, project, from_outputs):
+    rules = f"Defaults log_input\n{RULE}"
+    with sudo_rules(nodes, FIRST, rules), sudo_rules(nodes, SERVER, rules):
+        from_outputs.preview()
+        follow_sudo_advice(nodes, FIRST, refusal(from_outputs.up(check=False)))
+        skipped = from_outputs.up().text
+        assert f"{nodes.address(1)}: it gets no files, because sudo records" in skipped
+        follow_sudo_advice(nodes, SERVER, skipped)
+        from_outputs.up()
+        assert "PRIVATE KEY" in shell(nodes, SERVER, "cat /etc/etcd-client/app/client.key")
+        assert logged(nodes, project, FIRST) == logged(nodes, project, SERVER) == set()
+
+
+@pytest.mark.parametrize("stream", ["input", "output"])
+def test_an_adoption_is_refused_before_its_inspection(nodes, project, stream):
+    stack = project.stack({"sshUser": "admin"} | inventory(nodes, 1, etcd_adopt="abcdef0123456789"))
+    stack.set_secret("inventory.etcd.vars.etcd_root_password", "of-the-former-tool", nested=True)
+    with sudo_rules(nodes, FIRST, f"Defaults log_{stream}\n{RULE}"):
+        refusal(stack.preview(check=False))
+        refusal(stack.preflight())
+        assert logged(nodes, project, FIRST) == set()
 
 
 @pytest.mark.parametrize("index", [0, 1])
@@ -89,19 +194,19 @@ def test_the_life_of_a_cluster_leaves_no_secret_in_the_log(nodes, project, trans
         (f"Defaults>root log_input\nDefaults!/bin/ls !log_input\n{RULE}", True),
         (f"Cmnd_Alias S = /bin/bash, /bin/sh\nDefaults!S log_stdin\n{RULE}", True),
         ("Defaults:admin !log_input\nadmin ALL=(ALL:ALL) NOPASSWD:LOG_INPUT: /bin/ls, ALL", True),
+        (f"Defaults log_input, requiretty\nDefaults:admin !requiretty\n{RULE}", True),
         (f"Defaults:nobody log_input\nDefaults!/bin/su log_input\n{RULE}", False),
         (f"Defaults log_input, !log_stdin\n{RULE}", False),
     ],
-    ids=range(8),
+    ids=range(9),
 )
 def test_the_warning_agrees_with_the_log_and_its_fix_ends_both(lab, index, rules, is_recorded):
     login = Login(lab.address(index), 22, "admin", True, lab.private_key.read_text())
 
     def warning(expected):
         assert client.run_once(login, with_sudo("sh -s", sudo=True), b": sesame", NEVER)[0] == 0
-        listing = client.run_once(login, "sh -s", sudo_listing.SCRIPT, NEVER)[1]
-        text = "".join(sudo_listing.warnings(login, listing))
-        assert ("sesame" in take_log(lab, FIRST + index), bool(text)) == (expected,) * 2, listing
+        text = "".join(sudo_probe.ask(login, NEVER).warnings)
+        assert ("sesame" in take_log(lab, FIRST + index), bool(text)) == (expected,) * 2
         return text
 
     with sudo_rules(lab, FIRST + index, rules):

@@ -4,6 +4,7 @@ import pytest
 
 from dev.driver.secrets import Sampler, files_with
 from dev.nodes.inspection import FIRST, processes, shell, traces
+from dev.nodes.login_faults import follow_sudo_advice
 from dev.nodes.sudo_passwords import askpass, logs, require_password, take_attempts
 from tests.live.conftest import inventory
 from tests.live.person import person
@@ -14,30 +15,45 @@ __all__ = ["person"]
 pytestmark = pytest.mark.feature("openssh")
 
 SUDO, SUDO_RS, NO_PASSWORD, SERVER = ALL = range(FIRST, FIRST + 4)
+UNINSTALL = "only root can do this"
+"""A text of the script that a destroy sends as input."""
 
 
 def assert_no_password_is_stored(nodes, project):
     recorded = {number: logs(nodes, number) for number in ALL}
     assert [number for number in ALL if CORE in recorded[number]] == []
-    assert all("PRIVATE KEY" in recorded[each] for each in (SUDO, NO_PASSWORD)), (
-        "no input is logged"
-    )
+    assert all(UNINSTALL in recorded[each] for each in (SUDO, NO_PASSWORD)), "no input is logged"
+    assert [number for number in ALL if "PRIVATE KEY" in recorded[number]] == []
     assert files_with([CORE], [project.output_directory, project.home / "state"]) == []
+
+
+def on_recording_nodes(nodes, script):
+    for number in SUDO, NO_PASSWORD:
+        shell(nodes, number, script)
+
+
+def prepare(nodes, passwords):
+    use_sudo_rs(nodes, SUDO_RS)
+    for number, password in passwords.items():
+        require_password(nodes, number, password)
+    on_recording_nodes(nodes, "echo Defaults log_input, log_output >>/etc/sudoers.d/admin")
+
+
+def exempt_as_the_refusal_says(nodes, stack):
+    refused = stack.up(check=False)
+    assert refused.status, refused.text
+    for number in SUDO, NO_PASSWORD:
+        assert f"({nodes.naming.address(number)})" in refused.text
+        follow_sudo_advice(nodes, number, refused.text)
 
 
 def test_the_life_of_a_cluster(nodes, project, person, connect, tmp_path):
     address = nodes.naming.address
     right = {SUDO: PASSWORD, SUDO_RS: f"-{PASSWORD}", SERVER: f"ü{PASSWORD}"}
-    use_sudo_rs(nodes, SUDO_RS)
-    for number, password in right.items():
-        require_password(nodes, number, password)
-    for number in SUDO, NO_PASSWORD:
-        shell(nodes, number, "echo Defaults log_input, log_output >>/etc/sudoers.d/admin")
+    prepare(nodes, right)
     app = {"kind": "generic", "prefix": "/a/", "hosts": [address(SERVER)], "owner": "root"}
-    declared = inventory(
-        nodes, 3, etcd_clients={"app": app}, etcd_rm_pkg=True, etcd_safeguard=False
-    )
-    stack = stack_of(project, person, declared)
+    settings = {"etcd_clients": {"app": app}, "etcd_rm_pkg": True, "etcd_safeguard": False}
+    stack = stack_of(project, person, inventory(nodes, 3, **settings))
 
     def give(*wrong):
         given = {address(n): WRONG if n in wrong else each for n, each in right.items()}
@@ -45,6 +61,9 @@ def test_the_life_of_a_cluster(nodes, project, person, connect, tmp_path):
 
     def attempts():
         return take_attempts(nodes, SUDO, SUDO_RS), take_attempts(nodes, SERVER)
+
+    give()
+    exempt_as_the_refusal_says(nodes, stack)
 
     give(SUDO, SUDO_RS)
     refused = stack.up(check=False)
@@ -56,6 +75,7 @@ def test_the_life_of_a_cluster(nodes, project, person, connect, tmp_path):
     assert attempts() == (0, 1)
     connect(stack).assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
     members = processes(nodes, 3)
+    on_recording_nodes(nodes, "sed -i /^Defaults:admin/d /etc/sudoers")
 
     # A new password runs no step, and the delivery is made up for.
     right[SUDO] = f"new{PASSWORD}"
@@ -76,6 +96,5 @@ def test_the_life_of_a_cluster(nodes, project, person, connect, tmp_path):
     assert processes(nodes, 3) == members
     give()
     stack.destroy()
-    assert attempts() == (0, 0)
+    assert (attempts(), [traces(nodes, number) for number in ALL[:3]]) == ((0, 0), [[]] * 3)
     assert_no_password_is_stored(nodes, project)
-    assert [traces(nodes, number) for number in (SUDO, SUDO_RS, NO_PASSWORD)] == [[]] * 3

@@ -36,7 +36,7 @@ def site(nodes_with_monitor):
         shell(lab, number, f"{apt.install(name)} && usermod -s $(command -v {name}) admin")
     for number in ALL:
         require_password(lab, number, PASSWORD)
-    shell(lab, FISH, "echo Defaults log_input >>/etc/sudoers.d/admin")
+    shell(lab, FISH, "echo Defaults log_output >>/etc/sudoers.d/admin")
     return lab
 
 
@@ -45,6 +45,7 @@ def test_the_life_of_a_cluster_with_a_monitor(site, project, person, connect, tm
     screen = typed(stack, documented.preflight_with_sudo_password(stack.name))
     assert (screen.count("preflight passed") >= 3, screen.count("sudo records")) == (True, 1)
     typed(stack, "etcd-cluster up -K", ("Update the stack", "y"))
+    shell(site, FISH, "echo Defaults log_input >>/etc/sudoers.d/admin")
     client = connect(stack)
     client.assert_one_healthy_cluster(*NAMES)
     assert shell(site, MONITOR, "systemctl is-active etcd-monitor") == "active"

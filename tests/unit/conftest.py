@@ -17,9 +17,11 @@ from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import age_keys
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from etcd_component.remote_agent import sudo_probe
 from etcd_component.shared.io import output
 from etcd_component.ssh.credentials import identities
 from etcd_component.ssh.settings import config as ssh_config
+from etcd_component.ssh.sudo.sudo_listing import SudoSettings
 from etcd_component.status.collect import signs_of_life
 from tests.support.servers.loopback import only_loopback  # noqa: F401 - a fixture
 from tests.unit.helpers.model.loading import load_clusters
@@ -61,6 +63,14 @@ def no_locked_keys(monkeypatch):
 def no_signs_of_life(monkeypatch):
     """The search for them would connect to the made-up addresses of the tests."""
     monkeypatch.setattr(signs_of_life, "find_for_machine", lambda *_: "")
+
+
+@pytest.fixture(autouse=True)
+def no_sudo_listings(monkeypatch):
+    """Asking sudo would connect to the made-up addresses of the tests. Return the real function."""
+    real = sudo_probe.ask
+    monkeypatch.setattr(sudo_probe, "ask", lambda *_: SudoSettings())
+    return real
 
 
 @pytest.fixture(autouse=True)

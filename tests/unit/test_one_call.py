@@ -13,11 +13,11 @@ THE_WAY = "remote_agent/calls.py"
 RELAY = "status/collect/relay.py"
 """A stream, which has no end and no answer. The first line of its script is its proof."""
 SHELL_COMMANDS = {
-    "cli/commands/preflight.py",
     "observe/connections/logins.py",
     "observe/connections/refused_logins.py",
     "observe/connections/switched_logins.py",
     "observe/nodes/clocks.py",
+    "remote_agent/sudo_probe.py",
     "status/collect/journal.py",
     "status/collect/nodes.py",
 }

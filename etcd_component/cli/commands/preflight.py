@@ -3,9 +3,8 @@
 Each node runs this package's `etcd-node preflight`, which is sent if needed, but not installed.
 """
 
-import shlex
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -17,13 +16,13 @@ from etcd_component.debug_log.errors import ignoring
 from etcd_component.inventory import Configuration
 from etcd_component.model import Instance, InvalidInventory, Login, releases
 from etcd_component.observe import edit
-from etcd_component.observe.connections import logins, uploads
+from etcd_component.observe.connections import logins, sudo_settings, uploads
 from etcd_component.observe.existing_etcd.adoption import inspect_cluster
 from etcd_component.plan import checks
 from etcd_component.plan.build import plan_cluster, plan_stack
-from etcd_component.plan.machines import connections
+from etcd_component.plan.machines import connections, sudo_logs
 from etcd_component.plan.types import ClusterPlan, MemberPlan, StackPlan
-from etcd_component.remote_agent import calls, command_line
+from etcd_component.remote_agent import calls, sudo_probe
 from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
@@ -33,13 +32,13 @@ from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_fa
 from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.settings import route
-from etcd_component.ssh.sudo import sudo_listing, sudo_password
+from etcd_component.ssh.sudo import sudo_password
+from etcd_component.ssh.sudo.sudo_listing import Account, SudoSettings, account_of
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.status.collect import nodes
 from etcd_component.text.words import NEW_ADDRESS
 
-SECONDS = 130
-"""The timeout of `sudo -l`. It is long, because sudo may ask a slow service such as LDAP."""
+_Sudo = Mapping[Account, SudoSettings]
 _NO_OWNER = "none"
 """A placeholder for the stack's ID, which exists only after the first update.
 
@@ -58,13 +57,12 @@ def run(stack: str, **flags: Any) -> int:
     update = plan_stack(source.previous, declared, time.time())
     # Machines given with --node are not the stack's own, so skip the checks that an update of the
     # stack would have to pass.
-    if configuration and not flags.get("nodes"):
-        _review(update)
+    sudo = _review(update).observed.sudo if configuration and not flags.get("nodes") else {}
     members = [
         (plan, each) for plan in map(_inspect_if_adopting, update.clusters) for each in plan.present
     ]
     monitor = declared.monitor.node.address if declared.monitor else ""
-    results = for_each(lambda each: _check_with_uploads(source, *each, monitor), members)
+    results = for_each(lambda each: _check_with_uploads(source, *each, monitor, sudo), members)
     machines = [
         (
             f"{each.name} ({each.instance.node.address})",
@@ -79,8 +77,8 @@ def run(stack: str, **flags: Any) -> int:
             if warnings := _firewall_warnings(source, plan, record):
                 title = f"{record.name} ({record.address}): leaves after the others have joined"
                 terminal.show("\n  ".join([title, *warnings]))
-    _check_monitor(source, configuration)
-    _check_servers(source, configuration)
+    _check_monitor(source, configuration, sudo)
+    _check_servers(source, configuration, sudo)
     return 0 if all(passed for passed, _ in results) else 1
 
 
@@ -99,7 +97,7 @@ def _show(machines: Iterable[tuple[str, Login, Terms]], results: list[tuple[bool
             terminal.show(f"{shared.place}: " + words + shared.likewise)
 
 
-def _check_monitor(stack: Stack, configuration: Configuration | None) -> None:
+def _check_monitor(stack: Stack, configuration: Configuration | None, sudo: _Sudo) -> None:
     """Print any warnings about the login on the monitor's machine."""
     if configuration:
         monitor = configuration.monitor
@@ -109,26 +107,17 @@ def _check_monitor(stack: Stack, configuration: Configuration | None) -> None:
         found = [stack.login(each.claimed_with) for each in recorded if each.claimed_with]
     for login in found:
         problem = logins.problem(login)
-        for warning in ["warning: " + problem] if problem else _sudo_warnings(login):
+        for warning in ["warning: " + problem] if problem else _sudo_warnings(login, sudo):
             terminal.show(f"monitor ({login.host}): " + render(warning, stack.terms))
 
 
-def _sudo_warnings(login: Login) -> list[str]:
+def _sudo_warnings(login: Login, sudo: _Sudo) -> list[str]:
     """Return the warnings about a login's settings in sudoers; none if it cannot list them."""
-    own = route.effective_login(login)
-    if login.sudo and own.user != DEFAULT_USER:
-        line, script = "sh -s", sudo_listing.SCRIPT
-        if sudo_password.is_usable(login):
-            line = command_line.with_sudo(line, sudo=True)
-            script = sudo_listing.SCRIPT_AS_ROOT.format(user=shlex.quote(own.user)).encode()
-        with ignoring(InspectionError):
-            _, listing, _ = client.run_once(login, line, script, SECONDS)
-            found = sudo_listing.warnings(own, listing)
-            return ["warning: " + each + "." for each in found]
-    return []
+    settings = sudo.get(account_of(login)) or sudo_probe.ask(login)
+    return ["warning: " + each + "." for each in settings.warnings]
 
 
-def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
+def _check_servers(stack: Stack, configuration: Configuration | None, sudo: _Sudo) -> None:
     """Print whether each machine that runs a client of etcd can receive the client's files.
 
     A failure is only a warning, because an update does not depend on those machines.
@@ -137,11 +126,11 @@ def _check_servers(stack: Stack, configuration: Configuration | None) -> None:
         servers = configuration.servers
     else:
         servers = [replace(each, login=stack.login(each.login)) for each in stack.previous.servers]
-    results = for_each(lambda each: _server_result(each.login), servers)
+    results = for_each(lambda each: _server_result(each.login, sudo), servers)
     _show([(f"server {each.address}", each.login, stack.terms) for each in servers], results)
 
 
-def _server_result(login: Login) -> tuple[bool, str]:
+def _server_result(login: Login, sudo: _Sudo) -> tuple[bool, str]:
     login = sudo_password.for_server(login)
     # Connect although the host key is not known yet. That is safe, because this check sends none of
     # the stack's secrets.
@@ -149,7 +138,7 @@ def _server_result(login: Login) -> tuple[bool, str]:
         login = replace(login, obstacle=())
     if problem := _server_problem(login):
         return False, "warning: an update would deliver no files: " + problem
-    return True, join("\n  ", ["login and Python work", *_sudo_warnings(login)])
+    return True, join("\n  ", ["login and Python work", *_sudo_warnings(login, sudo)])
 
 
 def _server_problem(login: Login) -> str:
@@ -162,16 +151,24 @@ def _server_problem(login: Login) -> str:
     return ""
 
 
-def _review(plan: StackPlan) -> None:
-    """Print the warnings of the inventory. Raises InvalidInventory as a preview would."""
+def _review(plan: StackPlan) -> StackPlan:
+    """Print the warnings of the inventory, and return the plan with its observations.
+
+    Raises InvalidInventory as an update would.
+    """
     for warning in plan.configuration.warnings:
         terminal.say("warning: " + warning)
     if plan.previous.available:
         plan = checks.run_stages(edit.observe(plan), *checks.PREFLIGHT)
     elif any(each.adopting for each in plan.clusters):
         plan = checks.run_stages(plan, checks.CheckStage.PRECONDITION)
+    if not plan.refusals:
+        machines = (*sudo_logs.list_nodes(plan), *sudo_logs.list_new_servers(plan))
+        plan = sudo_settings.ask(plan, (each for each in machines if each.is_first))
+        plan = checks.run_stages(plan, checks.CheckStage.SUDO)
     if plan.refusals:
         raise InvalidInventory(each.as_error() for each in plan.refusals)
+    return plan
 
 
 def _inspect_if_adopting(plan: ClusterPlan) -> ClusterPlan:
@@ -209,7 +206,7 @@ def _firewall_warnings(stack: Stack, plan: ClusterPlan, record: InstanceRecord) 
 
 
 def _check_with_uploads(
-    stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str
+    stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str, sudo: _Sudo
 ) -> tuple[bool, str]:
     """Return whether the node has passed, and one or several lines about it."""
     upload = uploads.predict(plan, member)
@@ -217,11 +214,13 @@ def _check_with_uploads(
     faults = [str(each) + "." for each in problems]
     if faults and upload.size:
         return False, join("\n  - ", ["preflight failed:", *faults])
-    has_passed, message = _check(stack, plan, member, monitor)
+    has_passed, message = _check(stack, plan, member, monitor, sudo)
     return has_passed, join("\n  warning: ", [message, *faults])
 
 
-def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) -> tuple[bool, str]:
+def _check(
+    stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str, sudo: _Sudo
+) -> tuple[bool, str]:
     cluster, previous, instance = plan.cluster, plan.previous, member.instance
     agent = Agent.from_instance(instance, stack.owner(cluster.name) or _NO_OWNER)
     arguments = [*_options(plan, instance)]
@@ -238,7 +237,7 @@ def _check(stack: Stack, plan: ClusterPlan, member: MemberPlan, monitor: str) ->
         result = agent.call("preflight", *arguments, "--json").document
     except CallError as error:
         return False, _describe_call_error(error, advice)
-    lines = *result["warnings"], *_sudo_warnings(agent.login)
+    lines = *result["warnings"], *_sudo_warnings(agent.login, sudo)
     warnings = join("\n  ", ["", *lines])
     if result["passed"]:
         return True, f"preflight passed ({result['details']})" + warnings

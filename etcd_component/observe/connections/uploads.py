@@ -6,7 +6,7 @@ home.
 """
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
@@ -16,7 +16,8 @@ from etcd_component.model import resource_names
 from etcd_component.observe.connections import logins
 from etcd_component.plan.observations import UploadTrial
 from etcd_component.plan.types import ClusterPlan, MemberPlan, StackPlan
-from etcd_component.remote_agent import agent_file, calls
+from etcd_component.remote_agent import agent_file, calls, sudo_probe
+from etcd_component.remote_agent.calls import CallAnswer
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.client import SshClient
@@ -109,7 +110,14 @@ def try_upload(upload: Upload) -> UploadTrial:
 
 
 def _try_on_node(node: SshClient, upload: Upload) -> UploadTrial:
-    printed, seen = _inspect_home(node, upload)
+    printed, answer = _inspect_home(node, upload)
+    found = _find_faults(node, upload, printed, answer.document)
+    return replace(found, sudo=sudo_probe.read(node.login, answer.output))
+
+
+def _find_faults(
+    node: SshClient, upload: Upload, printed: str, seen: Mapping[str, str]
+) -> UploadTrial:
     if seen["home"] and node.login.sudo and kind_of(logins.problem(node.login)) is Kind.SUDO:
         return UploadTrial()  # sudo fails, so the write was not tested as root.
     found = UploadTrial(seen["home"], seen["cure"]) if seen["home"] else UploadTrial()
@@ -122,15 +130,11 @@ def _try_on_node(node: SshClient, upload: Upload) -> UploadTrial:
     works, printed = client.try_sftp(node, _SECONDS)
     if printed:
         line = printed.strip().partition("\n")[0][:80]
-        return replace(
-            found, greeting=line, greeting_source=_inspect_home(node, upload, line)[1]["source"]
-        )
+        source = _inspect_home(node, upload, line)[1].document["source"]
+        return replace(found, greeting=line, greeting_source=source)
     return found if works else replace(found, sftp_fault=seen["sftp"])
 
 
-def _inspect_home(node: SshClient, upload: Upload, printed: str = "") -> tuple[str, dict[str, str]]:
+def _inspect_home(node: SshClient, upload: Upload, printed: str = "") -> tuple[str, CallAnswer]:
     """Return what the login's startup files print, and the answer of `first_contact/uploads.py`."""
-    greeting, answer = calls.run_uploads_script(
-        node, [upload.private, upload.archive], json.dumps(printed)
-    )
-    return greeting, answer.document
+    return calls.run_uploads_script(node, [upload.private, upload.archive], json.dumps(printed))

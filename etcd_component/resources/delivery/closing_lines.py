@@ -9,6 +9,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 
 from etcd_component.advice.clients import PATRONI
+from etcd_component.advice.codes import code_of
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, join
@@ -22,6 +23,7 @@ from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Procedure
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import DeliveryReport
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.text.words import inflect, join_words, sentence, some_of
 
 _AGAIN = Remedy("Then run {up} again", up=UP)
@@ -87,6 +89,12 @@ def warnings(done: Procedure) -> Iterator[Message]:
                 code="no-successor",
                 rank=Rank.URGENT,
             )
+    for shared in merge_failures(
+        MachineFailure(f"server {address}", address, warning)
+        for address, warning in done.deployer.sudo_warnings.items()
+    ):
+        text = f"{shared.place}: " + shared.words + shared.likewise + "."
+        yield Message(text, code=code_of(shared.words))
 
 
 def notes(done: Procedure) -> Iterator[str]:

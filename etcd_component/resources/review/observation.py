@@ -9,7 +9,7 @@ from functools import partial
 
 from etcd_component.model import Cluster
 from etcd_component.observe.clients import patroni, reachability, stored_logins
-from etcd_component.observe.connections import outdated_logins, uploads
+from etcd_component.observe.connections import outdated_logins, sudo_settings, uploads
 from etcd_component.observe.connections.ssh_banner import silent_ports
 from etcd_component.observe.existing_etcd import running_etcd
 from etcd_component.observe.existing_etcd.adoption import inspect_cluster
@@ -20,10 +20,15 @@ from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.observe.restore.restore_source import FoundBackup, locate
 from etcd_component.plan.build import replan
 from etcd_component.plan.delivery.reachability import find_guarded_removal
+from etcd_component.plan.machines import sudo_logs
+from etcd_component.plan.monitor.build import plan_monitor
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import dependent_units
+from etcd_component.preview.changes.summary import summarize
+from etcd_component.resources.engine import run as engine_run
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review.result import GuardedRemoval
+from etcd_component.resources.review.sudo_findings import SudoFindings
 
 _Warn = Callable[[str], None]
 
@@ -49,10 +54,33 @@ def try_leaving_logins(plan: StackPlan) -> StackPlan:
 
 
 def try_connections(plan: StackPlan) -> StackPlan:
-    """Test the SSH ports and then the uploads, and return the plan with the results."""
+    """Test the SSH ports, the uploads and sudo, and return the plan with the results."""
     hanging = () if _is_booting(plan) else silent_ports(plan.configuration)
     trials = uploads.observe(plan) if _may_connect(plan) and not hanging else {}
-    return replace(plan, observed=replace(plan.observed, silent_ports=hanging, uploads=trials))
+    plan = replace(plan, observed=replace(plan.observed, silent_ports=hanging, uploads=trials))
+    # An adoption is inspected even by a preview that makes no other connection.
+    if not ((_may_connect(plan) and not hanging) or any(each.adopting for each in plan.clusters)):
+        return plan
+    has_sudo = any(node.login.sudo for node in plan.configuration.nodes.values())
+    plan = sudo_settings.observe_nodes(plan, has_changes=has_sudo and _has_changes(plan))
+    findings = engine_run.current().state(SudoFindings)
+    findings.settings |= plan.observed.sudo
+    findings.has_had_secrets = partial(sudo_logs.has_had_secrets, plan.previous)
+    findings.has_recovery |= sudo_logs.has_recovery(plan)
+    return plan
+
+
+def _has_changes(plan: StackPlan) -> bool:
+    """Return whether any step of a member or of the monitor is known to run."""
+    if plan.configuration.unknown:
+        return False
+    if any(each.has_operation or each.adopting for each in plan.clusters):
+        return True
+    monitor = plan.configuration.monitor
+    if monitor is None:
+        return summarize(plan).has_changes
+    of_monitor = plan_monitor(plan.previous.monitor, monitor, plan.run.declared, plan.now)
+    return summarize(plan, monitor_plan=of_monitor).has_changes
 
 
 def inspect_adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:

@@ -2,23 +2,17 @@
 
 import re
 from collections.abc import Iterator
+from dataclasses import dataclass
 from fnmatch import fnmatchcase
-from typing import Final
+from typing import ClassVar, Final
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
 from etcd_component.ssh.sudo import sudoers
 
-SCRIPT: Final = b"LC_ALL=C sudo -n -l </dev/null | cat\n"
-"""The script that lists the login's sudo rules, run without sudo.
-
-It pipes through `cat`, because sudo wraps long lines unless it writes to a pipe.
-"""
-SCRIPT_AS_ROOT: Final = "LC_ALL=C sudo -n -l -U {user} </dev/null | cat\n"
-"""The script that lists a user's sudo rules as root.
-
-It is for a login whose own `sudo -l` would ask for a password.
-"""
+Account = tuple[str, int, str]
+"""The SSH host, port and user of a login. Logins with the same account have the same sudo."""
 
 _SHELL: Final = ("/bin/sh", "/usr/bin/sh")
 _AGENT: Final = ("/usr/local/sbin/etcd-node", "/usr/local/sbin/etcd-monitor")
@@ -33,12 +27,84 @@ _LEAKS: Final = {
 }
 
 
-def warnings(login: Login, listing: str) -> Iterator[str]:
-    """Yield a warning for each sudo setting that does harm although sudo works.
+@dataclass(frozen=True, slots=True)
+class Recording:
+    """A stream of our commands that sudo writes to its I/O log."""
+
+    AFTERMATH: ClassVar[str] = (
+        ". To replace the secrets that it has recorded, see"
+        " `etcd-cluster help state/what-records-secrets`"
+    )
+
+    stream: str
+    """`input`, or `output` if only that is recorded."""
+    user: str
+    fix: str
+    """The advice that exempts the login."""
+
+    @property
+    def records_input(self) -> bool:
+        """Whether the log gets every secret that we send, and not only the few that we print."""
+        return self.stream == "input"
+
+    @property
+    def problem(self) -> str:
+        """Why no secret should be sent to the machine, as a clause."""
+        return Text(
+            "sudo records the {stream} of {user}, and would write passwords and keys to its log",
+            stream=self.stream,
+            user=self.user,
+        )
+
+    @property
+    def warning(self) -> str:
+        """What happens on a machine that gets secrets all the same, as a clause."""
+        return Coded(
+            "sudo-records-secrets",
+            "sudo records the {stream} of {user}, so {leak}",
+            stream=self.stream,
+            user=self.user,
+            leak=_LEAKS[self.stream],
+        )
+
+    @property
+    def warning_with_fix(self) -> str:
+        """The whole warning, without a full stop."""
+        return self.warning + ". Fix: " + self.fix + self.AFTERMATH
+
+
+@dataclass(frozen=True, slots=True)
+class SudoSettings:
+    """The settings of a login's sudo that do harm although sudo works; empty if none was seen."""
+
+    recording: Recording | None = None
+    hazards: tuple[str, ...] = ()
+    """A warning for each setting that breaks some steps."""
+    failure: str = ""
+    """Why the login or its sudo has failed, so that nothing was listed."""
+
+    @property
+    def warnings(self) -> list[str]:
+        """A warning for each setting, with its fix."""
+        return [*([self.recording.warning_with_fix] if self.recording else []), *self.hazards]
+
+
+def account_of(login: Login) -> Account:
+    """Return the account of a login, which stays the same when its keys are settled."""
+    return login.host, login.port, login.user
+
+
+def parse(login: Login, listing: str) -> SudoSettings:
+    """Return the harmful settings in a text that has the output of `sudo -l`.
 
     `login.user` must be set, so pass the result of `route.effective_login`.
     """
     matching = ", ".join(_MATCHING.findall(listing))
+    hazards = tuple(_find_hazards(login, matching))
+    return SudoSettings(_find_recording(login, listing, matching), hazards)
+
+
+def _find_recording(login: Login, listing: str, matching: str) -> Recording | None:
     programs = [_SHELL] if login.uses_openssh else [_SHELL, _AGENT]
     overrides = {
         each: {_find_logging_override(listing, paths, each) for paths in programs}
@@ -49,19 +115,15 @@ def warnings(login: Login, listing: str) -> Iterator[str]:
         for stream, found in overrides.items()
         if True in found or (None in found and _is_on(_SETTINGS[stream], matching))
     )
-    if stream := next(recorded, ""):
-        line = sudoers.defaults_line(login, "!log_input, !log_output")
-        if any(True in found for found in overrides.values()):
-            line = sudoers.rule_line(login, "NOLOG_INPUT:NOLOG_OUTPUT:")
-        yield Coded(
-            "sudo-records-secrets",
-            "sudo records the {stream} of {user}, so {leak}. Fix: {fix}. If `inspect` or an update"
-            " has run already, see `etcd-cluster help state/what-records-secrets`",
-            stream=stream,
-            leak=_LEAKS[stream],
-            user=login.user,
-            fix=sudoers.advise_adding(login, line),
-        )
+    if not (stream := next(recorded, "")):
+        return None
+    line = sudoers.defaults_line(login, "!log_input, !log_output")
+    if any(True in found for found in overrides.values()):
+        line = sudoers.rule_line(login, "NOLOG_INPUT:NOLOG_OUTPUT:")
+    return Recording(stream, login.user, sudoers.advise_adding(login, line))
+
+
+def _find_hazards(login: Login, matching: str) -> Iterator[str]:
     harms = {"command_timeout": "ends a step that takes longer"}
     if not login.uses_openssh:
         harms["runcwd"] = "may start steps outside the home, where their uploads are"

@@ -57,7 +57,7 @@ def test_servers_share_an_attempt_that_holds_up_no_node(site, monkeypatch):
     monkeypatch.setattr(visit, "asdict", vars)
     (report,) = visit.visit(login("pg-1"), [SimpleNamespace(client="app", mode=LOOK)])
     assert "sudo on pg-1 has refused" in report.error
-    assert "sudo on pg-1 has refused" in preflight._server_result(login("pg-2"))[1]
+    assert "sudo on pg-1 has refused" in preflight._server_result(login("pg-2"), {})[1]
     assert not switched_logins.compare(login("pg-3"), login("pg-3"), is_server=True).has_worked
     site.askpass(RIGHT)
     assert (step().returncode, site.lines("attempts")) == (0, ["pg-1"])

@@ -28,7 +28,7 @@ User admin may run the following commands on node:
     (ALL) NOPASSWD: ALL
     {rule}
 """
-    return [*sudo_listing.warnings(login, listing)]
+    return sudo_listing.parse(login, listing).warnings
 
 
 @pytest.mark.parametrize(

@@ -15,9 +15,11 @@ from etcd_component.advice.remedy import Remedy
 from etcd_component.agent.preflight import command as on_node
 from etcd_component.cli.commands import preflight
 from etcd_component.cli.main import main
-from etcd_component.model.errors import ReportedError
+from etcd_component.model.errors import InvalidInventory, ReportedError
+from etcd_component.remote_agent import sudo_probe
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.finding import MachineFinding
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.program import recording
 from tests.unit.helpers.state import exported
 
@@ -33,7 +35,7 @@ _SSH = """#!/bin/sh
 [ "$1" != -G ] || exec /usr/bin/ssh "$@"
 host=$(sed -n 's/^ *HostName //p' "$2")
 for last; do :; done
-case $last in *'; sh -s') exec cat {directory}/sudo;; esac
+case $last in *'sudo -n -l'*' true') exec cat {directory}/sudo;; esac
 printf '%s' "$last" >{directory}/$host.command
 wc -c >{directory}/$host.bytes
 cat {directory}/$host.out
@@ -281,7 +283,7 @@ def test_the_firewall_must_admit_the_monitor(stack):
 
 
 def test_a_leaving_member_and_its_successor_must_admit_each_other(stack, capsys, monkeypatch):
-    monkeypatch.setattr(preflight, "_review", lambda _: None)
+    monkeypatch.setattr(preflight, "_review", lambda plan: plan)
     state = exported.export(recording.recorded(recording.cluster(3)), revealed=True)
     (stack.directory / "state.json").write_text(json.dumps(state))
     leaving = "10.10.10.12"
@@ -345,7 +347,7 @@ def test_a_tainted_node_is_refused_before_any_machine_is_asked(stack: Stack) -> 
     assert not [*stack.directory.glob("*.command")]
 
 
-def test_each_machine_whose_sudo_records_input_gets_a_warning(stack, monkeypatch, capsys):
+def test_each_new_machine_whose_sudo_records_is_named(stack, monkeypatch, capsys, no_sudo_listings):
     file = stack.directory / "configuration.json"
     values = json.loads(file.read_text())
     inventory = values["etcd:inventory"]["objectValue"]
@@ -358,8 +360,17 @@ def test_each_machine_whose_sudo_records_input_gets_a_warning(stack, monkeypatch
     file.write_text(json.dumps(values))
     for host in "10.0.0.3", "10.0.0.4":
         stack.answer(host, '{"reports": []}')
-    (stack.directory / "sudo").write_text("Matching Defaults entries for a on b:\n    log_input\n")
-    status, output = run(monkeypatch, capsys)
-    assert (status, output.count("warning: sudo records the input of")) == (0, 3)
+    monkeypatch.setattr(sudo_probe, "ask", no_sudo_listings)
+    listing = "Matching Defaults entries for a on b:\n    log_{}\n"
+
+    (stack.directory / "sudo").write_text(listing.format("output"))
+    status, warned = run(monkeypatch, capsys)
+    assert (status, warned.count("warning: sudo records the output of")) == (0, 3)
+
+    (stack.directory / "sudo").write_text(listing.format("input"))
+    with pytest.raises(InvalidInventory) as refused:
+        preflight.run("prod")
+    assert [each.problem for each in refused.value.errors] == [Code("first-secrets-recorded")] * 3
     for user in "ops", "dba", "watch":
-        assert f"`Defaults:{user} !log_input, !log_output`" in output
+        line = f"`Defaults:{user} !log_input, !log_output`"
+        assert (line in warned, line in str(refused.value)) == (True, True)

@@ -1,0 +1,231 @@
+"""No machine gets its first secret while its sudo is seen to record it, except in a recovery."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.model import Delivery, Monitor, Restore
+from etcd_component.observe.connections import sudo_settings
+from etcd_component.plan.checks import CheckStage, run_stages
+from etcd_component.plan.machines import sudo_logs
+from etcd_component.plan.observations import PatroniView, UploadTrial
+from etcd_component.remote_agent import sudo_probe
+from etcd_component.resources.engine import run
+from etcd_component.resources.review import observation, planning
+from etcd_component.resources.steps import servers
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.ssh.sudo import sudo_listing
+from etcd_component.ssh.sudo.sudo_listing import SudoSettings
+from tests.unit.helpers.clients.simulated_servers import MAIN
+from tests.unit.helpers.codes import Code
+from tests.unit.helpers.plan.checking import having_seen, in_run
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import cluster, node, recorded
+from tests.unit.helpers.state.exported import stack_of, state_after
+from tests.unit.helpers.state.states import NEW, after
+
+REFUSED, SKIPPED = Code("first-secrets-recorded"), Code("server-skipped-for-sudo")
+WARNED = Code("sudo-records-secrets")
+FIRST, SECOND, FOURTH, OTHER = "10.10.10.10", "10.10.10.11", "10.10.10.13", "10.10.20.10"
+
+
+class Site:
+    """Machines whose sudo has a setting, by address."""
+
+    def __init__(self):
+        self.settings, self.asked = {}, []
+
+    def ask(self, login, _seconds=0):
+        self.asked.append(login.host)
+        listing = f"Matching Defaults entries for a on b:\n    {self.settings.get(login.host)}\n"
+        return sudo_listing.parse(login, listing)
+
+    def review(self, plan, *addresses, setting="log_input"):
+        self.settings = dict.fromkeys(addresses, setting)
+        plan = observation.try_connections(sudo_settings.observe_servers(plan))
+        return run_stages(plan, CheckStage.CONNECTIONS, CheckStage.SUDO)
+
+
+@pytest.fixture
+def site(monkeypatch):
+    # These are shared, so they must not see the patches.
+    after(3)
+    recorded(with_server())
+    made = Site()
+    monkeypatch.setattr(sudo_probe, "ask", made.ask)
+    made.run = run.EngineRun()
+    monkeypatch.setattr(run, "current", lambda: made.run)
+    monkeypatch.setattr(observation, "silent_ports", lambda _: [])
+    monkeypatch.setattr(observation.uploads, "observe", lambda _: {})
+    return made
+
+
+def with_server(size=3, address=OTHER):
+    return cluster(size, clients=(replace(MAIN, delivery=Delivery((node(address),))),))
+
+
+def edit_first(model, **fields):
+    first, *others = model.instances
+    return replace(model, instances=(replace(first, **fields), *others))
+
+
+def edit_record(record, **fields):
+    return replace(record, clusters={"etcd": replace(record.cluster("etcd"), **fields)})
+
+
+def server_of(plan):
+    (server,) = plan.configuration.servers
+    return server
+
+
+def in_repair(plan):
+    """The update repairs etcd-1, which is down."""
+    model = edit_first(plan.clusters[0].cluster, repair=1)
+    view = PatroniView(ScopesReading(), down=frozenset({"etcd-1"}))
+    return having_seen(stack_plan_of(plan.previous, model), patroni={"etcd": view})
+
+
+def test_the_words_for_new_machines_that_record(site):
+    (refusal,) = site.review(stack_plan_of(NEW, cluster(3)), FIRST, SECOND).refusals
+    assert str(refusal) == (
+        f"etcd-1 ({FIRST}), etcd-2 ({SECOND}): sudo records the input of admin, and would write"
+        f" passwords and keys to its log. Fix: as root on {FIRST}, run `visudo` and add the line"
+        f" `Defaults:admin !log_input, !log_output` at the very end (likewise on {SECOND})"
+    )
+
+
+def test_an_added_member_is_refused_and_a_running_one_only_warned_of(site):
+    plan = site.review(stack_plan_of(after(3), cluster(4)), FIRST, FOURTH)
+    assert (plan.refusals, plan.warnings) == ((REFUSED,), (WARNED,))
+    assert plan.refusals[0].place == f"etcd-4 ({FOURTH})"
+
+
+@pytest.mark.parametrize(("address", "is_refused"), [(OTHER, True), (FIRST, False)])
+def test_a_monitor_or_server_is_new_unless_its_machine_has_a_member(site, address, is_refused):
+    for plan in (
+        stack_plan_of(after(3), cluster(3), monitor=Monitor(node(address))),
+        stack_plan_of(after(3), with_server(address=address)),
+    ):
+        assert site.review(plan, address).refusals == (REFUSED,) * is_refused
+
+
+def test_another_login_makes_no_machine_new(site):
+    login = replace(node(FIRST).login, user="ops")
+    model = edit_first(cluster(3, snapshot_count=5), node=replace(node(FIRST), login=login))
+    plan = site.review(stack_plan_of(after(3), model), FIRST)
+    assert (plan.refusals, plan.warnings) == ((), (WARNED,))
+
+
+def test_a_member_that_moves_has_had_secrets(site):
+    plan = site.review(stack_plan_of(after(3), edit_first(cluster(3), node=node(OTHER))), OTHER)
+    assert (plan.refusals, plan.warnings) == ((), (WARNED,))
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [{"is_member": False, "binary": None, "pki": {}}, {"lost": True}],
+    ids=["claim", "lost"],
+)
+def test_neither_a_claim_nor_the_address_of_a_lost_machine_counts(fields):
+    record = stack_of(after(3))
+    first = replace(record.instances["etcd-1"], **fields)
+    edited = edit_record(record, instances={**record.instances, "etcd-1": first})
+    had = [sudo_logs.has_had_secrets(each, node(FIRST)) for each in (record, edited)]
+    assert had == [True, False]
+
+
+def test_a_recorded_server_has_had_none_after_an_obstacle_or_a_failed_first_update():
+    server = node(OTHER)
+    record = stack_of(state_after(recorded(with_server())))
+    served = edit_record(record, deliveries={"main": Delivery((server,))})
+    assert sudo_logs.has_had_secrets(served, server)
+    skipped = server.with_obstacle("it records", "exempt it")
+    for state in (
+        edit_record(served, deliveries={"main": Delivery((skipped,))}),
+        edit_record(served, deliveries={"main": Delivery((skipped.with_new_login(server.login),))}),
+        edit_record(served, under_way=frozenset({Operation.CREATE})),
+    ):
+        assert not sudo_logs.has_had_secrets(state, server)
+
+
+def test_a_recovery_warns_of_a_new_member_and_skips_a_new_server(site):
+    plan = site.review(in_repair(stack_plan_of(after(3), with_server(4))), FOURTH, OTHER)
+    assert (plan.refusals, plan.warnings) == ((), (WARNED, SKIPPED))
+    assert "sudo records the input" in server_of(plan).login.obstacle[0]
+
+
+def test_a_repair_of_a_serving_member_is_no_recovery(site):
+    plan = stack_plan_of(after(3), edit_first(cluster(4), repair=1))
+    assert site.review(plan, FOURTH).refusals == (REFUSED,)
+
+
+def test_the_rest_of_a_failed_first_update_is_no_recovery(site):
+    record = edit_record(stack_of(after(3)), under_way=frozenset({Operation.CREATE}))
+    assert site.review(in_repair(stack_plan_of(record, cluster(4))), FOURTH).refusals == (REFUSED,)
+
+
+def test_a_monitor_does_not_interrupt_the_recovery_of_another_review(site):
+    site.review(in_repair(stack_plan_of(after(3), cluster(3))))
+    plan = stack_plan_of(after(3), monitor=Monitor(node(OTHER)))
+    plan = site.review(replace(plan, run=planning.context(site.run, whole_stack=False)), OTHER)
+    assert (plan.refusals, plan.warnings) == ((), (WARNED,))
+
+
+def test_a_server_from_an_output_is_asked_before_its_delivery_and_no_other_twice(site):
+    site.review(stack_plan_of(NEW, with_server(1)))
+    site.settings, site.asked = {FOURTH: "log_input"}, []
+    resolved = {"main": Delivery((node(OTHER), node(FOURTH)))}
+    found = servers.Servers(None, cluster(1), {})._complete_logins(resolved)["main"].servers
+    assert ([bool(each.login.obstacle) for each in found], site.asked) == ([False, True], [FOURTH])
+
+
+def test_a_limited_update_is_not_refused_for_what_it_leaves_out(site):
+    plan = stack_plan_of(after(3), with_server(4))
+    plan = site.review(in_run(plan, is_limited=True, targets=("::etcd-1-tls",)), FOURTH, OTHER)
+    assert (plan.refusals, plan.warnings) == ((), (SKIPPED,))
+
+
+@pytest.mark.parametrize(("adopt", "refusals"), [(None, ()), ("abc", (REFUSED,))])
+def test_recorded_output_counts_only_where_secrets_are_printed(site, adopt, refusals):
+    plan = stack_plan_of(NEW, cluster(1, adopt=adopt))
+    assert site.review(plan, FIRST, setting="log_output").refusals == refusals
+
+
+def test_an_adoption_is_checked_even_by_a_preview_without_drift(site):
+    plan = in_run(stack_plan_of(NEW, cluster(1, adopt="abc")), is_preview=True)
+    plan = replace(plan, configuration=replace(plan.configuration, drift=False))
+    assert run_stages(site.review(plan, FIRST), CheckStage.CONNECTIONS).refusals == (REFUSED,)
+
+
+def test_the_restore_that_rebuilds_a_cluster_only_warns(site):
+    plan = site.review(stack_plan_of(NEW, cluster(1, restore=Restore(1, backup="latest"))), FIRST)
+    assert (plan.refusals, plan.warnings) == ((), (WARNED,))
+
+
+@pytest.mark.parametrize("answer", [SudoSettings(), SudoSettings(failure="no route")])
+def test_a_sudo_that_gives_no_listing_is_not_seen_to_record(site, monkeypatch, answer):
+    monkeypatch.setattr(sudo_probe, "ask", lambda *_: answer)
+    plan = site.review(stack_plan_of(after(3), with_server(4)))
+    assert (plan.refusals, plan.warnings, server_of(plan).login.obstacle) == ((), (), ())
+
+
+def test_a_login_without_sudo_is_not_asked(site):
+    root = replace(node(FIRST).login, user="root", sudo=False)
+    site.review(stack_plan_of(NEW, edit_first(cluster(1), node=replace(node(FIRST), login=root))))
+    assert site.asked == []
+
+
+def test_an_update_without_a_change_and_the_preview_of_a_create_ask_nobody(site):
+    site.review(stack_plan_of(after(3), cluster(3)))
+    site.review(in_run(stack_plan_of(NEW, with_server()), is_preview=True))
+    assert site.asked == []
+
+
+def test_a_create_takes_the_answer_from_the_test_of_its_uploads(site, monkeypatch):
+    site.settings = {FIRST: "log_input"}
+    trials = {"etcd-1": UploadTrial(sudo=site.ask(node(FIRST).login))}
+    monkeypatch.setattr(observation.uploads, "observe", lambda _: trials)
+    site.asked.clear()
+    (refusal,) = site.review(stack_plan_of(NEW, with_server(1, FIRST))).refusals
+    assert (refusal.place, site.asked) == (f"etcd-1 ({FIRST}), server {FIRST}", [])
