@@ -34,6 +34,7 @@ from etcd_component.plan.engine import (
 )
 from etcd_component.plan.machines import (
     connections,
+    personal_keys,
     readiness,
     replaced_machines,
     running_etcd,
@@ -93,7 +94,8 @@ class CheckStage(Enum):
     """Patroni's servers in `hosts` have tried the etcd logins in Patroni's configuration.
 
     They have also probed the voters. They do both only if the update may invalidate Patroni's auth
-    tokens. The rule for Patroni is applied here.
+    tokens. The rule for Patroni is applied here, and so is that for personal SSH keys, because
+    only now is it known whether the update is a recovery.
     """
     SUDO = auto()
     """It is known whether the update is a recovery, and no step has sent a secret yet."""
@@ -205,7 +207,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(versions.refuse_unsupported_change),
         _each_cluster(lost_voters.refuse_removal_without_quorum),
     ],
-    CheckStage.STORED_LOGINS: [rule.refusals],
+    CheckStage.STORED_LOGINS: [personal_keys.refuse_unnamed, rule.refusals],
     CheckStage.SUDO: [sudo_logs.check],
     CheckStage.CORRECTED_LOGINS: [rule.refusals, deletions.refuse_losing_sound_data],
     CheckStage.ADVICE: [

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
 import re
+import shlex
 import shutil
 import subprocess
 from collections.abc import Iterator
@@ -18,6 +18,8 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, logins, traces
 from tests.live.conftest import Connect, inventory
+from tests.live.runs import words
+from tests.live.ssh_agent import agent_with
 from tests.live.status import assert_status_is_healthy
 
 pytestmark = pytest.mark.feature("ssh")
@@ -31,24 +33,6 @@ def keyless(lab: Lab, tmp_path: Path) -> Path:
     file = tmp_path / "site.yaml"
     file.write_text(yaml.safe_dump(site))
     return file
-
-
-@contextlib.contextmanager
-def agent_with(key: Path) -> Iterator[str]:
-    """An ssh agent that holds a key: the path of its socket."""
-    started = subprocess.run(["ssh-agent", "-s"], capture_output=True, text=True, check=True)
-    variables = dict(re.findall(r"(\w+)=([^;]+);", started.stdout))
-    environment = os.environ | variables
-    subprocess.run(["ssh-add", "-q", key], env=environment, check=True)
-    yield variables["SSH_AUTH_SOCK"]
-    subprocess.run(["ssh-agent", "-k"], env=environment, capture_output=True, check=True)
-
-
-@pytest.fixture
-def agent(lab: Lab) -> Iterator[str]:
-    """An ssh agent that holds the lab's key."""
-    with agent_with(lab.private_key) as socket:
-        yield socket
 
 
 @pytest.fixture
@@ -85,19 +69,6 @@ def test_ssh_key_can_be_a_secret_of_the_stack_and_known_hosts_can_be_hashed(
     stack.up()
     connect(stack).assert_one_healthy_cluster("etcd-1")
     assert key_body(nodes) not in stack.state_file.read_text()
-
-
-@pytest.mark.slow
-def test_key_of_an_ssh_agent_is_not_in_the_state(
-    nodes: Lab, project: Project, connect: Connect, keyless: Path, agent: str
-) -> None:
-    stack = project.stack(inventory(nodes, 1))
-    stack.environment |= {"ETCD_SITE": str(keyless), "SSH_AUTH_SOCK": agent}
-    stack.up()
-    connect(stack).assert_one_healthy_cluster("etcd-1")
-    state = stack.pulumi("stack", "export", "--show-secrets", keep=False).text
-    assert "EC PRIVATE KEY" in state  # so secrets are shown
-    assert key_body(nodes) not in state
 
 
 @pytest.mark.slow
@@ -145,25 +116,43 @@ def test_ssh_config_provides_host_name_user_and_bastion(
     own = {name: value for name, value in site.items() if not name.startswith("ssh")}
     (tmp_path / "site.yaml").write_text(yaml.safe_dump(own))
     hosts = {node: {"etcd_seq": 1, "ansible_host": "n1"}}
-    stack = project.stack({"inventory": {"etcd": {"hosts": hosts}}})
+    stack = project.stack({"inventory": {"etcd": {"hosts": hosts, "vars": {"etcd_rm_pkg": True}}}})
     stack.environment |= {
         "HOME": str(tmp_path),
         "ETCD_SITE": str(tmp_path / "site.yaml"),
         "SSH_AUTH_SOCK": unauthorized_agent,
     }
 
+    # The preflight stores nothing, so it may use the key file.
+    preflight = stack.preflight()
+    assert preflight.status == 0, preflight.text
+    refused = stack.preview(check=False)
+    assert refused.status != 0
+    assert nothing_was_created(refused)
+    (add,) = re.findall(r"`(ssh-add [^`]+)`", words(refused))
+    environment = os.environ | {"SSH_AUTH_SOCK": unauthorized_agent}
+    subprocess.run(shlex.split(add), env=environment, capture_output=True, check=True)
+
     stack.up()
 
     connect(stack).assert_one_healthy_cluster("etcd-1")
     assert logins_from(nodes, FIRST) == {bastion}
     assert_status_is_healthy(stack)
-    preflight = stack.preflight()
-    assert preflight.status == 0, preflight.text
+    state = stack.pulumi("stack", "export", "--show-secrets", keep=False).text
+    assert "EC PRIVATE KEY" in state  # so secrets are shown
+    assert key_body(nodes) not in state
 
+    usual = (folder / "config").read_text()
     (folder / "config").write_text(f"Host n1\n  ProxyJump gate,{bastion}\n")
     refused = stack.preview(check=False)
     assert refused.status != 0
     assert f"n1 is behind several bastions (gate and {bastion})" in refused.text
+
+    (folder / "config").write_text(usual)
+    with agent_with(nodes.private_key) as another:
+        stack.environment["SSH_AUTH_SOCK"] = another
+        stack.destroy()
+    assert traces(nodes, FIRST) == []
 
 
 def test_unknown_host_key_fails_the_preview_with_the_ssh_keyscan_to_run(
