@@ -1,6 +1,7 @@
 """Putting the newest whole copy of a local state back, in place of a damaged one."""
 
 import os
+import re
 import tempfile
 import time
 from collections.abc import Iterable, Mapping
@@ -8,7 +9,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from itertools import islice
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from etcd_component.advice.text import Text
 from etcd_component.debug_log.errors import expecting
@@ -16,6 +17,9 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 from etcd_component.state.local import last_copy, truncation
 from etcd_component.state.local.files import FORMATS, StackFiles, format_of
+
+_WRITING_NS: Final = 5 * 10**9
+"""The longest time that Pulumi is expected to take for a file of the history."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +73,7 @@ def _find_newest(files: StackFiles, state: Path) -> WholeCopy:
     def read(paths: Iterable[Path]) -> Iterable[WholeCopy]:
         return filter(None, (_read(files, each) for each in paths))
 
-    history = (each for end in FORMATS for each in files.history.glob(f"*.checkpoint{end}"))
+    history = [each for end in FORMATS for each in files.history.glob(f"*.checkpoint{end}")]
     copies = [
         *read(last_copy.copy_file(files, ending) for ending in FORMATS),
         *read(files.states()[1:]),
@@ -83,8 +87,17 @@ def _find_newest(files: StackFiles, state: Path) -> WholeCopy:
     if not copies:
         raise _no_copy_error(files, state, backups)
     copies += backups
-    # An edit with `pulumi stack import` keeps the time in the state, so the file's time decides.
+    # `pulumi stack import` keeps the time in the state, also that of an earlier state. So the
+    # files' times decide, unless they were lost when the directory was copied.
+    if history and _has_original_time(max(history)):
+        return max(copies, key=lambda each: (each.file.stat().st_mtime_ns, each.saved))
     return max(copies, key=lambda each: (each.saved, each.file.stat().st_mtime_ns))
+
+
+def _has_original_time(checkpoint: Path) -> bool:
+    """Return whether a file of the history has the time that Pulumi has put into its name."""
+    named = re.search(r"-(\d+)\.checkpoint\.", checkpoint.name)
+    return bool(named and abs(checkpoint.stat().st_mtime_ns - int(named[1])) < _WRITING_NS)
 
 
 def _no_copy_error(files: StackFiles, state: Path, backups: Iterable[WholeCopy]) -> ReportedError:

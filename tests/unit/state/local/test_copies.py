@@ -126,7 +126,7 @@ def test_every_cut_is_seen(whole):
 
 
 COPY, BAK = "history/etcd/prod/prod-last.json", "stacks/etcd/prod.json.bak"
-OLD, NEW = (f"history/etcd/prod/prod-{number}.checkpoint.json" for number in (1, 2))
+OLD, NEW = (f"history/etcd/prod/prod-{number * 10**17}.checkpoint.json" for number in (1, 2))
 
 
 @pytest.mark.parametrize(
@@ -144,13 +144,28 @@ OLD, NEW = (f"history/etcd/prod/prod-{number}.checkpoint.json" for number in (1,
     ],
     ids="copy bak history older-history gzip destroyed removed imported renamed".split(),  # noqa: SIM905
 )
-def test_the_newest_state_of_this_stack_wins_whatever_the_times_of_the_files(stack, best, others):
+def test_the_newest_state_of_this_stack_wins_if_the_files_have_lost_their_times(
+    stack, best, others
+):
     for name, content in (best, *others.items()):
         save(stack.root / name, content)
     os.utime(stack.root / best[0], (0, 0))
     save(stack.state(), b"")
     repair.repair(stack)
     assert [each.read_bytes() for each in stack.states()] == [best[1]]
+
+
+@pytest.mark.parametrize("imported", [COPY, BAK])
+def test_an_earlier_state_that_was_imported_wins_over_the_one_it_replaced(stack, imported):
+    second = 10**9
+    last_update = f"history/etcd/prod/prod-{1000 * second}.checkpoint.json"
+    for name in last_update, COPY, BAK:
+        is_imported = name == imported
+        save(stack.root / name, state(3, "imported") if is_imported else state(5, "discarded"))
+        os.utime(stack.root / name, ns=(0, (2000 if is_imported else 1000) * second))
+    save(stack.state(), b"")
+    repair.repair(stack)
+    assert stack.state().read_bytes() == state(3, "imported")
 
 
 def test_a_bak_file_alone_may_be_of_a_removed_stack_and_is_only_named(stack):
