@@ -20,13 +20,15 @@ from etcd_component.state.records.cluster import ClusterRecord
 def build_plan(
     previous: ClusterRecord, cluster: Cluster, dropped: Sequence[AccessEntry]
 ) -> RemovedAccessPlan:
-    """Tell the finished removals from the pending ones. This update deletes `dropped` in etcd."""
+    """Tell the finished removals from the pending ones. `dropped` is no longer declared."""
     declared = Names(
         tuple(each.name for each in cluster.all_users),
         tuple(each.name for each in cluster.all_roles),
     )
     hold, recorded = previous.access.rotations.hold, previous.removed_access
-    users, roles = ([e.name for e in dropped if e.kind == kind] for kind in ("user", "role"))
+    # A user or role that Pulumi retains stays in etcd, as an unmanaged one.
+    deleted = [each for each in dropped if each not in previous.access.retained]
+    users, roles = ([e.name for e in deleted if e.kind == kind] for kind in ("user", "role"))
     pending = Names((*users, *hold.users), (*roles, *hold.roles)).excluding(declared)
     known = {*map(declared_name, (*recorded.users, *pending.users)), *declared.users}
     clients = [name for name in previous.pki.revocations.ended if name not in known]

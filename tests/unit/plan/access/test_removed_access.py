@@ -47,6 +47,12 @@ def test_the_record_lasts_unchanged_until_a_name_is_declared_again():
     assert record_of(again).removed_access.names == Names(("old",), ("reader",))
 
 
+def test_a_user_that_pulumi_retains_becomes_unmanaged_and_is_not_recorded():
+    state = state_before()
+    access = replace(record_of(state).access, retained=frozenset({("user", "old")}))
+    assert removals(state, cluster(), access=access).pending.users == ("pg",)
+
+
 def test_the_restore_gets_the_record_and_no_step_for_each_user():
     recording = recorded(cluster(restore=RESTORE), before=state_after_removal())
     stdin = recording.command("etcd-1-restore-prepare").inputs["stdin"]["value"]
