@@ -65,6 +65,23 @@ def objections(
             yield Objection(text, [scope], ["first " + advise_all(own), *pause])
 
 
+def objections_to_disconnect(
+    stack: StackPlan, plan: ClusterPlan, _: recovery.ClassifiedSteps
+) -> Iterator[Objection]:
+    """Object to closing the connections of a Patroni that can open no new one to any voter."""
+    view = stack.observed.logins.get(plan.cluster.name, LoginsView())
+    seen = reachability.judge(view, reachability.endpoints_before(plan)).without(view.down)
+    skipped = _find_failing_logins(stack, plan)
+    for each in seen.reaches:
+        if each.depends_on(()) and each.scope.prefix not in skipped:
+            text = Coded(
+                "disconnect-cuts-off-patroni",
+                "closing the connections could cut Patroni off from etcd, because {causes}",
+                causes=describe_all([each]),
+            )
+            yield Objection(text, [each.scope], ["first " + advise_all([each])])
+
+
 def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
     """Warn of the Patronis that no check can see, and in a preview of a failure that comes late."""
     for plan in map(stack.cluster, stack.observed.logins):

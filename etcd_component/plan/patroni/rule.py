@@ -42,6 +42,11 @@ _SOURCES = (
     stored_logins.objections,
     reachability_problems.objections,
 )
+_DISCONNECT_SOURCES = (
+    unread_keys.objections,
+    stored_logins.objections,
+    reachability_problems.objections_to_disconnect,
+)
 
 
 def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
@@ -103,10 +108,10 @@ def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
 def object_to_disconnect(stack: StackPlan, plan: ClusterPlan, *, restarts: bool) -> str:
     """Return why the members may not end Patroni's connections, with the ways out; else empty.
 
-    `stack` must have all members as pending restarts. Without `restarts`, they keep serving, so
-    that only a login that fails can cut Patroni off.
+    With `restarts`, `stack` must have all members as pending restarts. Without, they keep serving,
+    so that Patroni is cut off only if it cannot connect or log in again.
     """
-    found = _find_blocking(stack, plan, _SOURCES if restarts else [stored_logins.objections])
+    found = _find_blocking(stack, plan, _SOURCES if restarts else _DISCONNECT_SOURCES)
     if not found:
         return ""
     reasons = join("; ", (each.text for each in found))

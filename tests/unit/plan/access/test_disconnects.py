@@ -8,18 +8,19 @@ import pytest
 from etcd_component.model import User, resource_types
 from etcd_component.observe.clients import reconnects
 from etcd_component.plan.access import disconnects
+from etcd_component.plan.recovery import is_recovery
 from etcd_component.shared.access.names import Names
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.disconnects import UNTRIED, Disconnects
 from tests.unit.helpers.clients.simulated_servers import PRIMARY
 from tests.unit.helpers.pki.client_certificates import resource
-from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
 from tests.unit.helpers.program.recording import cluster, record
 from tests.unit.helpers.state.exported import export
 from tests.unit.helpers.state.half_done import exported
 from tests.unit.helpers.state.states import after
-from tests.unit.resources.delivery.logins import RIGHT, edit, world
+from tests.unit.resources.delivery.logins import RIGHT, edit, with_access, with_plan, world
 
 __all__ = ["world"]
 
@@ -92,14 +93,33 @@ def test_a_patroni_that_may_not_get_back_in_keeps_its_connections(world, restart
     assert not objection(edit(revoked=("1f",)), restarts=restarts)
 
 
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_login_that_the_delivery_has_left_wrong_keeps_the_connections(world, restarts):
+    text = objection(edit(revoked=("1f",)), restarts=restarts)
+    assert f"the stored login of Patroni on {PRIMARY} fails" in text
+
+
+def test_the_cure_of_an_alarm_excuses_no_disconnect(world):
+    world.program, world.keys = {"is_foreign": True}, replace(world.keys, alarms=("CORRUPT",))
+    stack = having_seen(edit(last={"rejoin": 1}), patroni={"etcd": world.view()})
+    assert is_recovery(stack, stack.clusters[0])
+    assert f"the stored login of Patroni on {PRIMARY} fails" in objection(stack, restarts=False)
+
+
+def test_a_recovery_that_tries_no_login_leaves_earlier_disconnects_pending(world):
+    stack = with_plan(edit(), abandoned_restore=1)
+    stack = with_access(stack, disconnects=Disconnects(1, EVERYBODY))
+    assert "other work on the members" in objection(stack, restarts=False)
+
+
 def test_logins_that_the_review_has_tried_are_not_tried_again(world):
     assert (objection(edit(users=(APP,)), restarts=False), world.visits) == ("", [])
 
 
-def test_unread_keys_forbid_only_the_restart(world):
+@pytest.mark.parametrize("restarts", [False, True])
+def test_unread_keys_show_no_login_to_be_safe(world, restarts):
     world.keys = replace(world.keys, reading=replace(world.keys.reading, error="no answer"))
-    assert "its keys cannot be read" in objection(edit(), restarts=True)
-    assert not objection(edit(), restarts=False)
+    assert "its keys cannot be read" in objection(edit(), restarts=restarts)
 
 
 def test_a_repair_excuses_no_restart_of_another_member(world):

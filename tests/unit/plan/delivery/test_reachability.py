@@ -6,8 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.model import Delivery
-from etcd_component.observe.clients import scopes, voters
+from etcd_component.model import Delivery, User
+from etcd_component.observe.clients import reconnects, scopes, voters
 from etcd_component.observe.clients import stored_logins as observer
 from etcd_component.plan import recovery
 from etcd_component.plan.checks import CheckStage, run_stages
@@ -388,3 +388,15 @@ def test_only_a_plain_removal_beside_a_patroni_with_hosts_is_guarded():
     assert not is_guarded(with_plan(removal, restore=restore(survivor="etcd-1")))
     assert not is_guarded(with_plan(removal, unfinished_destroy=UnfinishedDestroy((), ())))
     assert not is_guarded(in_run(removal, is_update=False))
+
+
+@pytest.mark.parametrize("changes", [{"revoked": ("1f",)}, {"users": (User("app", ()),)}])
+def test_a_patroni_that_could_open_no_new_connection_keeps_its_old_ones(world, changes):
+    def objection(**settings):
+        stack = observe(edit(**changes, **settings), is_preview=False)
+        return reconnects.find_objection(stack, stack.clusters[0], restarts=False)
+
+    assert not objection()
+    world.closed[PRIMARY] = {1, 2, 3}
+    assert f"{ENDPOINTS[3]} for {PRIMARY} in each firewall" in objection()
+    assert not objection(accept_demotion=("main",))
