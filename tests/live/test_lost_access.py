@@ -132,7 +132,7 @@ def test_patroni_keeps_its_primary_when_its_connections_are_closed(
     stack.edit(etcd_clients=patroni | {"tool": WITH_PASSWORD})
     stack.up()
     edits = (
-        patroni | {"tool": WITH_PASSWORD | REVOKED},
+        {"pg-main": patroni["pg-main"] | REVOKED, "tool": WITH_PASSWORD | REVOKED},
         {"pg-main": patroni["pg-main"] | {"password_generation": 2} | REVOKED},
     )
     with same_primary(pair):
