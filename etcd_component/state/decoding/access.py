@@ -39,9 +39,8 @@ def read(state: LastUpdate, cluster: str, present: Sequence[str]) -> AccessRecor
         (kind, name)
         for kind, names in managed.items()
         for name in names
-        if state.retains(
-            resource_types.CLUSTER, cluster, state.commands[f"{cluster}-{kind}-{name}"]
-        )
+        if state.protects_command(resource := f"{cluster}-{kind}-{name}")
+        or state.retains(resource_types.CLUSTER, cluster, state.commands[resource])
     )
     return AccessRecord(
         prunes=declared in state.commands and state.commands[declared].result.remove,

@@ -52,7 +52,7 @@ class AccessRecord:
     update the cluster's outputs may list other users and roles than etcd has.
     """
     retained: frozenset[tuple[str, str]] = frozenset()
-    """The kind and name of each managed user and role that `retain_on_delete` keeps in etcd."""
+    """The kind and name of each managed user and role that Pulumi retains or protects."""
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
     disconnects: Disconnects = field(default_factory=Disconnects)
 

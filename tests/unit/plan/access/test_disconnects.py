@@ -40,10 +40,11 @@ def test_a_removal_deletes_its_user_first_and_disconnects_every_member():
     assert (planned.removed, planned.owed) == (Names(("app",)), Disconnects(1, EVERYBODY))
 
 
-def test_a_user_that_pulumi_retains_is_not_deleted():
+@pytest.mark.parametrize("option", ["retainOnDelete", "protect"])
+def test_a_user_that_pulumi_would_not_delete_stays(option):
     state = deepcopy(exported(cluster(3, users=(APP,))))
     for each in state["deployment"]["resources"]:
-        each["retainOnDelete"] = each["urn"].endswith("::etcd-user-app")
+        each[option] = each["urn"].endswith("::etcd-user-app")
     assert not plan_of(parse(state), cluster(3)).disconnects.removed
 
 
