@@ -30,6 +30,7 @@ from etcd_component.plan.engine import (
     retain_option,
     review_scope,
     saved_plan,
+    state_room,
     transport_switch,
 )
 from etcd_component.plan.machines import (
@@ -99,6 +100,8 @@ class CheckStage(Enum):
     """
     SUDO = auto()
     """It is known whether the update is a recovery, and no step has sent a secret yet."""
+    STATE_ROOM = auto()
+    """The disk of a local state was measured. Only now is it known whether the update recovers."""
     CORRECTED_LOGINS = auto()
     """An update has rewritten the faulty logins that STORED_LOGINS found.
 
@@ -134,6 +137,7 @@ OF_MACHINES: Final = frozenset(
         CheckStage.CONNECTIONS,
         CheckStage.STORED_LOGINS,
         CheckStage.SUDO,
+        CheckStage.STATE_ROOM,
         CheckStage.CORRECTED_LOGINS,
     }
 )
@@ -209,6 +213,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
     ],
     CheckStage.STORED_LOGINS: [personal_keys.refuse_unnamed, rule.refusals],
     CheckStage.SUDO: [sudo_logs.check],
+    CheckStage.STATE_ROOM: [state_room.refuse_without_room],
     CheckStage.CORRECTED_LOGINS: [rule.refusals, deletions.refuse_losing_sound_data],
     CheckStage.ADVICE: [
         _each_cluster(adopted_settings.warn_if_auth_is_off),

@@ -18,6 +18,7 @@ from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.ssh.connections.probe import Answer
 from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.ssh.sudo.sudo_listing import Account, SudoSettings
+from etcd_component.state.records.shortage import Shortage
 
 Occupants = Mapping[tuple[str, str], str]
 """The instance of the stack that each machine was seen to hold, by cluster and address."""
@@ -246,6 +247,8 @@ class Observations:
     other_etcd: Collection[str] = ()
     """The new instances whose ports or data directory a running etcd already uses."""
     outdated_logins: Sequence[OutdatedLogin] = ()
+    state_shortage: Shortage | None = None
+    """The lack of room for a state in a local directory."""
     damaged_data: Collection[str] = ()
     """The voters that stay while others leave, but could not start again with their data."""
     sound_data: Collection[str] = ()

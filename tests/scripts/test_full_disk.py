@@ -1,5 +1,6 @@
 """The real engine with a state on a small disk, which fills at several moments."""
 
+import json
 import shutil
 import subprocess
 import sys
@@ -8,8 +9,10 @@ import pytest
 
 from dev.driver.run import Run
 from tests.scripts.conftest import ROOT
+from tests.scripts.silent_machines import inventory
 from tests.support.running import state_disk
 from tests.support.running.waiting import NEVER
+from tests.support.servers.ports import free_port
 
 pytestmark = pytest.mark.root
 
@@ -148,6 +151,25 @@ def test_the_lock_that_a_full_disk_leaves_is_removed(site):
     assert site.state.read_bytes() == whole
     state_disk.free(site.disk)
     site.run(*UP)
+
+
+def test_an_update_does_not_start_without_room_for_five_states(site):
+    config = inventory(free_port()) | {"drift": "false"}
+    (site.project.directory / "__main__.py").write_text(
+        "import json, os, etcd_component as etcd\n"
+        "config = etcd.load(json.loads(os.environ['SETTINGS']).get, os.environ)\n"
+        "etcd.run_as_main(lambda: etcd.EtcdCluster('etcd', config.clusters[0]))\n"
+    )
+    site.environment["SETTINGS"] = json.dumps(config)
+    state_disk.fill(site.disk, leave=1024 * 1024)
+    said = site.run("preview", "--stack", "three", succeeds=False)
+    assert f"too little room for the state in {site.disk}" in said
+    assert "at least 2 MiB" in said
+
+    state_disk.free(site.disk)
+    site.run("preview", "--stack", "three")
+    state_disk.use_up_inodes(site.disk)
+    assert "too little room" in site.run("preview", "--stack", "three", succeeds=False)
 
 
 @pytest.mark.slow

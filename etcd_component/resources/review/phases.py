@@ -36,7 +36,13 @@ from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.engine.transport import KeyPolicy
 from etcd_component.resources.messages import node_warnings
 from etcd_component.resources.messages.shown_warnings import ShownWarnings
-from etcd_component.resources.review import login_correction, machines, observation, planning
+from etcd_component.resources.review import (
+    login_correction,
+    machines,
+    observation,
+    planning,
+    state_disk,
+)
 from etcd_component.resources.review.reporter import Reporter
 from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
 from etcd_component.ssh import launcher
@@ -169,6 +175,8 @@ class UpdateReview:
                 return observation.find_other_etcd(plan)
             case CheckStage.STORED_LOGINS:
                 return observation.try_patroni_logins(plan)
+            case CheckStage.STATE_ROOM:
+                return state_disk.find_shortage(plan, self._run)
         return plan
 
     def _start_drift(self) -> None:

@@ -5,8 +5,9 @@ from typing import Final
 
 from etcd_component.advice.text import Text
 from etcd_component.debug_log.errors import ignoring
-from etcd_component.state.local import room, truncation
+from etcd_component.state.local import truncation
 from etcd_component.state.local.files import StackFiles
+from etcd_component.state.records.shortage import FREE_SPACE
 
 _NO_SPACE: Final = re.compile(r"no space left on device|dis[kc] quota exceeded")
 _UNPARSABLE: Final = re.compile(r"unexpected end of JSON input|\bEOF\b|failed to load checkpoint")
@@ -19,7 +20,7 @@ def describe_failed_save(files: StackFiles, stack: str) -> str:
         " {free}, run {etcd-cluster:recover {stack}}, which puts the last whole state back, and"
         " repeat the command",
         directory=str(files.root.parent),
-        free=room.FREE_SPACE,
+        free=FREE_SPACE,
         stack=stack,
     )
 
@@ -38,7 +39,7 @@ def explain(files: StackFiles, stack: str, error: str) -> str:
                     "{file} is incomplete, as after a full disk. Fix: {free}, run"
                     " {etcd-cluster:recover {stack}}, and repeat the command",
                     file=str(file),
-                    free=room.FREE_SPACE,
+                    free=FREE_SPACE,
                     stack=stack,
                 )
     return ""

@@ -1,19 +1,16 @@
 """Whether the disk of the state has room for more states."""
 
 import errno
-import math
 import os
 import tempfile
 from contextlib import ExitStack
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from etcd_component.advice.codes import Coded
-from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.state.local.files import StackFiles
+from etcd_component.state.records.shortage import Shortage
 
 FOR_AN_UPDATE: Final = 5
 """The states that an update may add: a save, the copy, two in Pulumi's history, and a spare one."""
@@ -23,32 +20,6 @@ _FILES_PER_STATE: Final = 4
 """The files that come with a state: its attributes, and a lock or a history entry with theirs."""
 _SMALLEST_BYTES: Final = 16 * 1024
 """The space that these files take at least."""
-FREE_SPACE: Final = "free space and inodes there (see `df -h`, `df -i` and `quota`)"
-
-
-@dataclass(frozen=True, slots=True)
-class Shortage:
-    """The finding that a state's directory has too little room."""
-
-    directory: Path
-    needed: int
-    """The bytes that must be free."""
-
-    @property
-    def problem(self) -> str:
-        """What is wrong, without a full stop."""
-        return Coded(
-            "no-room-for-state",
-            "this machine has too little room for the state in {directory}, and a full disk would"
-            " destroy the state",
-            directory=str(self.directory),
-        )
-
-    @property
-    def remedy(self) -> Remedy:
-        """What to do about it."""
-        mebibytes = math.ceil(self.needed / 2**20)
-        return by_hand(Action.FREE_DISK, f"{FREE_SPACE}, at least {mebibytes} MiB")
 
 
 def find_shortage(files: StackFiles, states: int, *, growth: int = 0) -> Shortage | None:

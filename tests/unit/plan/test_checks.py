@@ -46,6 +46,7 @@ OBSERVED_BEFORE = {
     CheckStage.CONNECTIONS: {"silent_ports", "uploads"},
     CheckStage.OBSERVED: {"to_adopt", "not_restored", "other_etcd"},
     CheckStage.STORED_LOGINS: {"logins", "restart_pending"},
+    CheckStage.STATE_ROOM: {"state_shortage"},
     CheckStage.CORRECTED_LOGINS: {"damaged_data", "sound_data"},
     CheckStage.LOGINS: {"refused_logins", "unanswered_logins"},
 }
@@ -226,7 +227,7 @@ def performed(monkeypatch, *, is_preview, has_machines):
             return lambda plan, *_: done.append(name) or plan
 
     monkeypatch.setattr("pulumi.runtime.is_dry_run", lambda: is_preview)
-    for module in ("machines", "observation", "login_correction"):
+    for module in ("machines", "observation", "state_disk", "login_correction"):
         monkeypatch.setattr(phases, module, Observer())
     for stage in CheckStage:
         monkeypatch.setitem(CHECKS, stage, [lambda _, stage=stage: done.append(stage) or ()])
@@ -261,6 +262,7 @@ def test_the_machines_are_asked_just_before_the_stage_that_judges_them(monkeypat
         CheckStage.CONNECTIONS: "try_connections",
         CheckStage.OBSERVED: "find_other_etcd",
         CheckStage.STORED_LOGINS: "try_patroni_logins",
+        CheckStage.STATE_ROOM: "find_shortage",
         CheckStage.CORRECTED_LOGINS: "correct_logins",
     }
     assert done[-3:] == ["correct_logins", CheckStage.CORRECTED_LOGINS, CheckStage.ADVICE]
