@@ -26,7 +26,9 @@ def refuse_without_room(stack: StackPlan) -> Iterator[PlanProblem]:
 
 def may_wait(stack: StackPlan) -> bool:
     """Return whether the update may be stopped for the sake of the state's copy."""
-    return not (_is_recovery(stack) or _is_bystander(stack))
+    # The members' health may be unknown, so exempt each edit that may be a recovery.
+    may_recover = any(plan.may_recover for plan in stack.clusters)
+    return not (may_recover or _is_recovery(stack) or _is_bystander(stack))
 
 
 def _is_recovery(stack: StackPlan) -> bool:
