@@ -4,6 +4,7 @@
 """
 
 import json
+from collections.abc import Mapping
 from dataclasses import asdict, astuple, fields
 from typing import Any
 
@@ -56,8 +57,19 @@ def passwords_digest(cluster: Cluster) -> str:
     return digest("".join(map(json.dumps, logins)))
 
 
+def without_access_keys(backup: Mapping[str, Any]) -> dict[str, Any]:
+    """Return backup settings without the access keys of S3, which users may pass as secrets."""
+    targets = {
+        name: {field: value for field, value in target.items() if field != "access_key"}
+        for name, target in backup["targets"].items()
+    }
+    return {**backup, "targets": targets}
+
+
 def _backup(backup: Backup) -> dict[str, Any]:
     names = (field.name for field in fields(backup) if field.name not in _OF_PASSPHRASE)
     values = {name: getattr(backup, name) for name in names}
     targets = {target.name: {"kind": target.kind, **target.options} for target in backup.targets}
-    return values | {"recipients": list(backup.encrypted_for), "targets": targets}
+    return without_access_keys(
+        values | {"recipients": list(backup.encrypted_for), "targets": targets}
+    )
