@@ -42,7 +42,7 @@ def test_a_generated_password_that_etcd_has_is_not_lost(stack, connect):
     assert "etcd-cluster recover" in stack.action("status", check=False)
 
     state_disk.free(disk)
-    assert "Put back its newest whole copy" in stack.action("up", "--yes", "--skip-preview")
+    assert "replaced by its newest whole copy" in stack.action("up", "--yes", "--skip-preview")
 
     assert "value" in connect(stack)("get", "kept")
     stack.preview("--expect-no-changes")

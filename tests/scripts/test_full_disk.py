@@ -122,7 +122,7 @@ def test_what_was_saved_comes_back_while_the_disk_is_full(site, moment, kept, co
     assert "`etcd-cluster recover three`" in said
     assert "unexpected" not in said
 
-    assert "Put back its newest whole copy" in site.recover()
+    assert "replaced by its newest whole copy" in site.recover()
     assert kept in site.names()
     assert [*site.history.glob("three-damaged.*")]
 
@@ -191,7 +191,7 @@ def test_etcd_cluster_blames_the_disk_and_repairs_the_state_next_time(site):
     assert f"error: {FAILED_SAVE} {site.disk}," in said
 
     state_disk.free(site.disk)
-    assert "Put back its newest whole copy" in site.run(*up)
+    assert "replaced by its newest whole copy" in site.run(*up)
 
 
 @pytest.mark.slow

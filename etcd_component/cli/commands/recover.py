@@ -59,9 +59,10 @@ def recover(stack: str) -> dict[str, Any] | None:
         _remove_unfinished_files(found, stack)
         if done := repair.repair(found):
             say(
-                f"The state of the stack {stack} was damaged, as after a full disk. Put back its"
-                f" newest whole copy, of {done.copy.saved.astimezone():%Y-%m-%d %H:%M:%S}. The"
-                f" damaged file is now {done.damaged}."
+                f"The state of the stack {stack} was damaged, as after a full disk. It was"
+                " replaced by its newest whole copy, of"
+                f" {done.copy.saved.astimezone():%Y-%m-%d %H:%M:%S}. The damaged file is now"
+                f" {done.damaged}."
             )
     if found.state():
         state = backend.export_state(stack, secrets=False)
