@@ -36,7 +36,7 @@ def refuse_new(stack: StackPlan) -> Iterator[PlanProblem]:
                 name=parameter(name),
                 be="is" if is_in_use else "would be",
             )
-            fix = "change it in a later update" if is_in_use else "set the value itself"
+            fix = "change it in a later update" if is_in_use else "set the real value as a secret"
             yield PlanProblem(plan.place, text, by_hand(Action.OTHER, fix), is_warning=is_in_use)
 
 

@@ -65,7 +65,7 @@ def test_a_new_one_is_refused_once_and_not_shown(place):
     assert refusal == Code("secret-unfilled")
     assert str(refusal.as_error()) == (
         f"cluster etcd: {place} is a reference or a placeholder that nothing fills in, so its text"
-        " would be the secret; set the value itself"
+        " would be the secret; set the real value as a secret"
     )
     assert configuration.warnings == ()
 
