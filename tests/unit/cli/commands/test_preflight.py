@@ -36,6 +36,7 @@ _SSH = """#!/bin/sh
 host=$(sed -n 's/^ *HostName //p' "$2")
 for last; do :; done
 case $last in *'sudo -n -l'*' true') exec cat {directory}/sudo;; esac
+case $last in *etcd-offer-*) echo etcd-offer-accepted;; esac
 printf '%s' "$last" >{directory}/$host.command
 wc -c >{directory}/$host.bytes
 cat {directory}/$host.out
