@@ -26,6 +26,7 @@ from etcd_component.plan.delivery import early_edits, lockouts, reachability_pro
 from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import (
     from_0_1,
+    outdated_stack_file,
     replace_option,
     retain_option,
     review_scope,
@@ -45,7 +46,13 @@ from etcd_component.plan.machines import (
 )
 from etcd_component.plan.members import deletions, learners, lost_voters, moves, removals
 from etcd_component.plan.patroni import demotions, known_members, rule
-from etcd_component.plan.pki import ca_rotation, cipher_suites, revocations, wrong_clock
+from etcd_component.plan.pki import (
+    ca_rotation,
+    cipher_suites,
+    permanent_revocations,
+    revocations,
+    wrong_clock,
+)
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.restore import fence_warnings, restore_refusals
 from etcd_component.plan.settings import (
@@ -179,6 +186,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(adopted_settings.refuse_unsupported_edits),
         _each_cluster(ca_rotation.refuse_skipped_steps),
         _each_cluster(ca_rotation.refuse_dropping_first_ca),
+        _each_cluster(permanent_revocations.refuse_too_many),
         _each_cluster(cipher_suites.refuse_only_rsa),
         _each_cluster(etcd_bugs.refuse_patroni_lockout),
         _each_cluster(root_password.refuse_unknown_password),
@@ -211,16 +219,24 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(versions.refuse_unsupported_change),
         _each_cluster(lost_voters.refuse_removal_without_quorum),
     ],
-    CheckStage.STORED_LOGINS: [personal_keys.refuse_unnamed, rule.refusals],
+    CheckStage.STORED_LOGINS: [
+        outdated_stack_file.refusals,
+        personal_keys.refuse_unnamed,
+        rule.refusals,
+    ],
     CheckStage.SUDO: [sudo_logs.check],
     CheckStage.STATE_ROOM: [state_room.refuse_without_room],
     CheckStage.CORRECTED_LOGINS: [rule.refusals, deletions.refuse_losing_sound_data],
     CheckStage.ADVICE: [
+        # A preview that contacts no machines has skipped this refusal.
+        outdated_stack_file.refusals,
+        outdated_stack_file.warnings,
         _each_cluster(adopted_settings.warn_if_auth_is_off),
         _each_cluster(adopted_settings.warn_of_expiring_certificates),
         _each_cluster(cert_logins.warn_if_only_prepared),
         _each_cluster(etcd_bugs.warn_of_known_bugs),
         _each_cluster(generations.warn_if_lowered),
+        _each_cluster(permanent_revocations.warn_if_omitted),
         _each_cluster(revocations.warn_of_unknown_generations),
         _each_cluster(unreachable.warn_of_skipped_members),
         _each_cluster(fence_warnings.warn_if_weakened),

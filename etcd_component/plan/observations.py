@@ -18,6 +18,7 @@ from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.ssh.connections.probe import Answer
 from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.ssh.sudo.sudo_listing import Account, SudoSettings
+from etcd_component.state.records.secrets_provider import SecretsProvider
 from etcd_component.state.records.shortage import Shortage
 
 Occupants = Mapping[tuple[str, str], str]
@@ -196,12 +197,16 @@ class LoginsView:
 class Observations:
     """The observations of a review.
 
-    Each field is empty until it is observed. A review that does not connect fills only `snapshots`.
+    Each field is empty until it is observed. A review that does not connect reads only local files.
     """
 
     occupants: Occupants = field(default_factory=dict)
     snapshots: Mapping[str, SnapshotFile] = field(default_factory=dict)
     """The local snapshot files, by the cluster that restores them."""
+    state_provider: SecretsProvider | None = None
+    """The secrets provider of the state; None if it is unknown."""
+    file_provider: SecretsProvider | None = None
+    """That of the stack file; None if it is unknown, or `etcd-cluster` has checked it."""
     patroni: Mapping[str, PatroniView] = field(default_factory=dict)
     """The Patroni scopes of each cluster whose edit may concern Patroni.
 

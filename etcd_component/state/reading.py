@@ -3,7 +3,7 @@
 The engine returns the outputs of all resources, whatever the backend and however the passphrase was
 entered. It does not return the resources' options, so our components record the usual options in
 their output `options`. Where `pulumi stack export` works, it also shows the options set by release
-0.2 or by `pulumi state`. Only the export has the order of the resources.
+0.2 or by `pulumi state`. Only the export has the order of the resources, and the secrets provider.
 """
 
 import os
@@ -18,10 +18,11 @@ from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.state import backend, formats, former_inputs
+from etcd_component.state import backend, formats, former_inputs, secrets_provider
 from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.former_inputs import FormerInputs
 from etcd_component.state.last_update import LastUpdate, parse
+from etcd_component.state.records.secrets_provider import SecretsProvider
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.state.values import as_secret, is_secret, reveal
 
@@ -31,7 +32,7 @@ _OPTIONS: Final = ("protect", "retainOnDelete", "deletedWith", "taint")
 _ENGINE_VARIABLES: Final = ("PULUMI_CONFIG", "PULUMI_CONFIG_SECRET_KEYS")
 """The engine's variables that must not reach another `pulumi`: they hold secrets."""
 
-Past = tuple[StackRecord, FormerInputs]
+Past = tuple[StackRecord, FormerInputs, SecretsProvider | None]
 _Resources = Sequence[dict[str, Any]]
 
 
@@ -46,7 +47,7 @@ def read(
     may_export: bool,
     verify: bool = False,
 ) -> Past:
-    """Return the stack's record and the recorded inputs of its steps. Raises UnknownFormat.
+    """Return the stack's record, its steps' inputs and its secrets provider. Raises UnknownFormat.
 
     `stack` is the full name. `ask_engine` returns the type and the outputs of each resource of a
     stack, by URN. Pass `verify` only if an export is known to use the engine's backend.
@@ -54,17 +55,20 @@ def read(
     new.
     """
     with ThreadPoolExecutor(1) as pool:
-        exported = pool.submit(lambda: _try_export(stack) if may_export else [])
+        exported = pool.submit(lambda: _try_export(stack) if may_export else {})
         resources = [_resource(urn, each) for urn, each in sorted(ask_engine(stack).items())]
+    deployment = exported.result()
+    listed = [each for each in deployment.get("resources") or () if not each.get("delete")]
     formats.require_known({"resources": resources})
     # Keep only our resources, because the program's other resources may have any name.
     resources = [each for each in resources if resource_types.PACKAGE in each["urn"]]
-    if verify and _has_our_outputs(exported.result()) and not _has_our_outputs(resources):
+    if verify and _has_our_outputs(listed) and not _has_our_outputs(resources):
         raise IncompleteAnswerError
-    same = _index_if_same_stack(resources, exported.result())
+    same = _index_if_same_stack(resources, listed)
     _add_options(resources, same)
     _link_keys(resources)
-    return _decode(replace(parse({"deployment": {"resources": resources}}), order=tuple(same)))
+    state = replace(parse({"deployment": {"resources": resources}}), order=tuple(same))
+    return _decode(state, deployment if same else {})
 
 
 def read_export(stack: str) -> Past:
@@ -72,11 +76,12 @@ def read_export(stack: str) -> Past:
 
     Raises ReportedError and OSError.
     """
-    return _decode(parse(export(stack, secrets=True)))
+    exported = export(stack, secrets=True)
+    return _decode(parse(exported), exported["deployment"])
 
 
-def _decode(state: LastUpdate) -> Past:
-    return stack_record(state), former_inputs.read(state)
+def _decode(state: LastUpdate, deployment: Mapping[str, Any]) -> Past:
+    return stack_record(state), former_inputs.read(state), secrets_provider.read(deployment)
 
 
 def export(stack: str, *, secrets: bool) -> dict[str, Any]:
@@ -85,14 +90,14 @@ def export(stack: str, *, secrets: bool) -> dict[str, Any]:
     return backend.export_state(stack, secrets=secrets, seconds=_SECONDS, environment=environment)
 
 
-def _try_export(stack: str) -> _Resources:
-    """Return the exported resources without secrets, or none if the export fails here."""
+def _try_export(stack: str) -> Mapping[str, Any]:
+    """Return the exported deployment without secrets; empty if the export fails here."""
     try:
         state = export(stack, secrets=False)
     except (ReportedError, OSError):
         log_ignored()
-        return []
-    return [each for each in state["deployment"].get("resources") or () if not each.get("delete")]
+        return {}
+    return dict(state["deployment"])
 
 
 def _has_our_outputs(resources: _Resources) -> bool:

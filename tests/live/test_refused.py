@@ -29,6 +29,7 @@ from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect
+from tests.live.runs import words
 from tests.live.status import assert_status_is_healthy
 
 pytestmark = pytest.mark.feature("tls")
@@ -379,8 +380,17 @@ def test_client_is_limited_to_its_prefix_and_rejected_after_revocation(
     second = identity_of(three, generation=2)
     tool(second).assert_reads_its_keys()
     assert processes(lab, COUNT) == running
+
+    # The stack file from before the revocation lifts nothing, and keeps the current certificate.
+    declare(three)
+    three.edit(etcd_revoked=[])
+    assert "a revocation is permanent" in words(three.up())
+    assert identity_of(three, generation=2) == second
+    for revoked in (first, manual):
+        tool(revoked).assert_rejected()
     assert three.preview().changed == {}
     assert_status_is_healthy(three)
     three.write(before)
     three.up()
+    tool(manual).assert_rejected()
     assert processes(lab, COUNT) == running

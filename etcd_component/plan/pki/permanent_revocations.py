@@ -11,13 +11,20 @@ number, and an old stack file can bring an external CA back.
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
+from etcd_component.advice.codes import Coded
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.etcd_api.auth import CERT_SUFFIX
+from etcd_component.inventory.values import MAX_LIST_BYTES
 from etcd_component.model import Client, Cluster, resource_names
 from etcd_component.plan.pki.revocations import serials_of
 from etcd_component.plan.pki.types import PermanentRevocations
+from etcd_component.plan.problem import PlanProblem
+from etcd_component.plan.types import ClusterPlan
+from etcd_component.remote_agent.command_line import command_line
 from etcd_component.shared.pki import certificates
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.pki import Issued
+from etcd_component.text.words import some_of
 
 
 def apply(previous: ClusterRecord, cluster: Cluster) -> tuple[Cluster, PermanentRevocations]:
@@ -44,6 +51,55 @@ def apply(previous: ClusterRecord, cluster: Cluster) -> tuple[Cluster, Permanent
             if declared.cert_generation != kept.cert_generation
         },
     )
+
+
+def warn_if_omitted(plan: ClusterPlan) -> Iterator[PlanProblem]:
+    """Warn of the entries that this edit drops in vain, and of a return to a revoked generation.
+
+    Deleting an entry is harmless, so only the update that first omits it warns.
+    """
+    permanent = plan.pki.revocations.permanent
+    if omitted := sorted({*permanent.omitted} - {*plan.previous.pki.revocations.omitted}):
+        text = Coded(
+            "revocation-stays",
+            "certificates {entries} are no longer listed as revoked, but a revocation is permanent",
+            entries=some_of(omitted),
+        )
+        fix = (
+            "If your copy of the project is outdated, pull the current one. If the revocation was a"
+            " mistake, give the program that is locked out a new certificate: see"
+            " `etcd-cluster help access/undo-a-revocation`"
+        )
+        remedy = by_hand(Action.DECIDE, fix)
+        yield PlanProblem(plan.place, text, remedy, is_warning=True, separator=". ")
+    for client in plan.cluster.settings.clients:
+        if number := permanent.ignored_generations.get(client.name):
+            text = Coded(
+                "generation-revoked",
+                "cert_generation of {client} is {number}, which is revoked for good, so the client"
+                " keeps generation {kept}",
+                client=client.name,
+                number=number,
+                kept=client.cert_generation,
+            )
+            fix = f"pull the current project, or set the generation to {client.cert_generation}"
+            yield PlanProblem(plan.place, text, by_hand(Action.DECIDE, fix), is_warning=True)
+
+
+def refuse_too_many(plan: ClusterPlan) -> Iterator[PlanProblem]:
+    """Refuse new serial numbers that do not fit on one command line with the permanent ones."""
+    serials, permanent = plan.cluster.settings.revoked, plan.pki.revocations.permanent
+    line = command_line([], [("--revoked", each) for each in serials])
+    if len(line) > MAX_LIST_BYTES and (new := sorted({*serials} - {*permanent.entries})):
+        text = Coded(
+            "too-many-revocations",
+            "the revocation list has no room for {new} beside the {count} serial numbers that are"
+            " revoked for good",
+            new=some_of(new),
+            count=len(serials) - len(new),
+        )
+        fix = "leave the new ones out, and rotate the CA, which ends all its certificates"
+        yield PlanProblem(plan.place, text, by_hand(Action.UNDO_EDIT, fix))
 
 
 def _find_permanent(previous: ClusterRecord) -> set[str]:

@@ -36,6 +36,7 @@ from etcd_component.resources.messages import display, interruption
 from etcd_component.state import reading, saved_plan
 from etcd_component.state.former_inputs import FormerInputs
 from etcd_component.state.local.files import StackFiles
+from etcd_component.state.records.secrets_provider import SecretsProvider
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.state.saved_plan import SavedPlan
 
@@ -50,6 +51,8 @@ class EngineRun:
     """The stack's state before this run."""
     former_inputs: FormerInputs = field(default_factory=FormerInputs)
     """The recorded inputs of the steps. Only `rerun_triggers` reads them."""
+    secrets_provider: SecretsProvider | None = None
+    """What encrypts the state's secrets; None if the program cannot export the state."""
     invoked: Invocation = field(default_factory=Invocation)
     """How `pulumi` was called."""
     saved_plan: SavedPlan | None = None

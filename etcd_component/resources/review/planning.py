@@ -5,12 +5,14 @@ The plan is the input of the review, which is the set of checks before an update
 
 import time
 from dataclasses import replace
+from pathlib import Path
 
 import pulumi
 
 from etcd_component.advice.text import Text
+from etcd_component.command_lines import message_protocol
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.inventory import Configuration
+from etcd_component.inventory import Configuration, secrets_provider
 from etcd_component.model import Cluster
 from etcd_component.plan.adoption import adopted_cluster
 from etcd_component.plan.build import plan_cluster, plan_stack
@@ -25,6 +27,7 @@ from etcd_component.resources.review.result import ReviewedClusters, ReviewResul
 from etcd_component.resources.review.sudo_findings import SudoFindings
 from etcd_component.ssh.sudo import sudo_password
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.secrets_provider import SecretsProvider
 from etcd_component.state.records.stack import StackRecord
 
 
@@ -37,7 +40,11 @@ def first_plan(configuration: Configuration, run: EngineRun) -> StackPlan:
     run.state(ReviewedClusters).mark(cluster.name for cluster in clusters)
     for cluster in clusters:
         run.state(Declarations).set_model(cluster)
-    return plan_stack(run.previous, replace(configuration, clusters=clusters), time.time())
+    plan = plan_stack(run.previous, replace(configuration, clusters=clusters), time.time())
+    seen = replace(
+        plan.observed, state_provider=run.secrets_provider, file_provider=_declared_provider(run)
+    )
+    return replace(plan, observed=seen)
 
 
 def final_plan(result: ReviewResult, model: Cluster, previous: StackRecord) -> ClusterPlan:
@@ -76,6 +83,14 @@ def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
         has_sudo_password=sudo_password.is_given(),
         stack=stack_name(),
     )
+
+
+def _declared_provider(run: EngineRun) -> SecretsProvider | None:
+    if run.secrets_provider is None or message_protocol.runs_under_cli():
+        return None
+    project = Path(pulumi.get_root_directory() or ".").absolute()
+    file = run.invoked.file("config-file")
+    return secrets_provider.read_declared(pulumi.get_stack(), project, file)
 
 
 def _complete_from_record(previous: ClusterRecord, cluster: Cluster) -> Cluster:

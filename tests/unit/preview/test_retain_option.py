@@ -94,5 +94,5 @@ def test_the_option_is_known_without_an_export():
         f"{instance}::etcd-1": {"type": resource_types.INSTANCE},
         f"{instance}${REMOTE_COMMAND}::etcd-1-node": {"type": REMOTE_COMMAND},
     }
-    previous, _ = reading.read("test", lambda _: answer, may_export=False)
+    previous, *_ = reading.read("test", lambda _: answer, may_export=False)
     assert previous.instances["etcd-1"].retained

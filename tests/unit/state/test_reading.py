@@ -23,7 +23,7 @@ def of_type(state, kind):
 
 
 def read(state=STATE, *, may_export=True):
-    record, _ = read_all(state, may_export=may_export)
+    record, *_ = read_all(state, may_export=may_export)
     return record
 
 
@@ -97,7 +97,7 @@ def test_secrets_stay_secret_and_whole_numbers_whole():
     stash = of_type(state, resource_types.STASH)[0]
     signature = {key: value for key, value in as_secret("").items() if key != "plaintext"}
     stash["outputs"] = {"output": signature | {"value": [1.0]}}
-    _, inputs = read_all(state, may_export=False)
+    _, inputs, _ = read_all(state, may_export=False)
     name = stash["urn"].rpartition("::")[2]
     assert inputs.stashes[name] == as_secret([1])
 

@@ -8,10 +8,12 @@ import pytest
 
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import Restore, resource_types
+from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.machines.unreachable import mark_absent
 from etcd_component.preview.changes.summary import summarize
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.clients.simulated_servers import MAIN
+from tests.unit.helpers.codes import Code
 from tests.unit.helpers.pki.client_certificates import (
     current,
     declared,
@@ -42,6 +44,11 @@ def both():
     return {current(first()), 0x1F}
 
 
+def warnings(state, model):
+    found = run_stages(stack_plan_of(parse(state), model), CheckStage.ADVICE).warnings
+    return [each for each in found if each.code in {"revocation-stays", "generation-revoked"}]
+
+
 def without(state, *ends):
     kept = [each for each in state["deployment"]["resources"] if not each["urn"].endswith(ends)]
     return {"deployment": {"resources": kept}}
@@ -61,6 +68,25 @@ def test_the_former_file_changes_nothing_and_is_not_refused():
         state = up(model, state)
         assert (revoked_serials(state), current(state)) == (both(), current(revoked()))
         assert parse(state).commands == parse(revoked()).commands
+
+
+def test_an_omission_warns_once_and_a_revoked_generation_until_it_is_corrected():
+    stays = Code("revocation-stays", entries="1f and tool:1")
+    generation = Code("generation-revoked", client="tool", number=1, kept=2)
+    assert warnings(revoked(), NEW) == []
+    assert warnings(revoked(), OLD) == [stays, generation]
+    state = up(OLD, revoked())
+    assert warnings(state, OLD) == [generation]
+    assert warnings(state, declared(cert_generation=2)) == []
+
+
+def test_the_words_of_the_warnings():
+    stays, generation = map(str, warnings(revoked(), OLD))
+    assert "1f and tool:1 are no longer listed as revoked, but a revocation is permanent" in stays
+    assert generation.endswith(
+        "cert_generation of tool is 1, which is revoked for good, so the client keeps generation 2;"
+        " pull the current project, or set the generation to 2"
+    )
 
 
 def test_a_new_certificate_cures_a_mistake():
@@ -107,6 +133,7 @@ def test_a_client_that_is_removed_and_returns_starts_anew():
     for each in (state, up(OLD, state)):
         assert revoked_serials(each) == {*both(), current(revoked())}
         assert current(each) == current(state)
+        assert warnings(each, OLD) == []
 
 
 def test_a_replacement_can_be_undone_until_the_previous_key_is_deleted():
@@ -151,3 +178,11 @@ def test_what_release_0_4_has_revoked_stays_so():
     state = copy.deepcopy(revoked())
     del resource(state, resource_types.PKI, "etcd")["outputs"]["revocations"]
     assert revoked_serials(up(OLD, state)) == both()
+
+
+def test_a_list_that_is_full_takes_no_more_serial_numbers(monkeypatch):
+    monkeypatch.setattr("etcd_component.plan.pki.permanent_revocations.MAX_LIST_BYTES", 1)
+    assert not refused(parse(revoked()), OLD)
+    (refusal,) = refused(parse(revoked()), declared(settings={"revoked": ("2f",)}))
+    assert refusal == Code("too-many-revocations", new="2f", count=1)
+    assert str(refusal).endswith("rotate the CA, which ends all its certificates")

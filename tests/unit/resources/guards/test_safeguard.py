@@ -146,7 +146,7 @@ def test_the_state_tells_the_default_from_true_also_without_an_export(safeguard,
         for each in exported["deployment"]["resources"]
         if not each["type"].startswith("tls:")
     }
-    from_engine, _ = reading.read("organization/etcd/test", lambda _: answer, may_export=False)
+    from_engine, *_ = reading.read("organization/etcd/test", lambda _: answer, may_export=False)
     for found in (record_of(parse(exported)), from_engine.cluster("etcd")):
         assert (found.blocks_destroy, found.protected) == expected
 
