@@ -11,7 +11,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import join
 from etcd_component.cli import project
 from etcd_component.debug_log.errors import log_ignored
-from etcd_component.inventory import Configuration, load
+from etcd_component.inventory import Configuration, exposed_secrets, load, stack_file
 from etcd_component.inventory.stack_config import (
     KEYS,
     NAMESPACE,
@@ -22,7 +22,6 @@ from etcd_component.inventory.stack_config import (
     parse_value,
     with_configuration,
 )
-from etcd_component.inventory.stack_file import as_written
 from etcd_component.inventory.values.network import address
 from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.model.errors import Diagnostics, InvalidValue, ReportedError
@@ -82,7 +81,7 @@ class Stack:
     @cached_property
     def _get(self) -> GetSetting:
         values = self.values
-        get = as_written(
+        get = stack_file.as_written(
             lambda key: parse_value(key, values.get(f"{NAMESPACE}:{key}")), self.name, Path.cwd()
         )
         return lambda key: self._flags[key] if key in self._flags else get(key)
@@ -147,7 +146,9 @@ class Stack:
             adopted_cluster.from_record(previous.cluster(each.name), each)
             for each in configuration.clusters
         )
-        return replace(configuration, clusters=tuple(completed))
+        written = stack_file.settings(stack, Path.cwd()) if stack and for_update else {}
+        exposed = exposed_secrets.in_settings(self._get, written, previous)
+        return replace(configuration, clusters=tuple(completed), exposed_secrets=exposed)
 
     def declared_logins(self) -> tuple[LoginSettings, list[Login], list[Login]]:
         """Return the SSH settings, the nodes' logins, and the logins on the clients' machines.

@@ -59,6 +59,7 @@ from etcd_component.plan.settings import (
     etcd_bugs,
     plain_backups,
     preferred_leaders,
+    secret_values,
     versions,
     zones,
 )
@@ -199,6 +200,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         early_edits.refusals,
         plain_backups.refuse_omission,
         unfilled_secrets.refuse_new,
+        secret_values.refuse_exposed,
     ],
     CheckStage.MACHINES: [readiness.refuse_unusable],
     CheckStage.ABSENT: [unreachable.refuse_without_spare_voter],

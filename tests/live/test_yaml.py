@@ -56,11 +56,19 @@ def test_an_added_package_validates_and_previews(stack):
 
     properties = {"host": "${machine.stdout}", "clusters": ["${etcd}"], "rmData": True}
     monitor = {"type": "etcd-component:Monitor", "properties": properties}
+    # The secret in the backup makes no secret of the values beside it.
+    backup = {"every": "2h", "passphrase": {"fn::secret": "five words of my very own"}}
+    mirror = {"archiveUrl": {"fn::secret": "https://mirror/{version}/{arch}?token=t0ken"}}
+    edit(stack, etcd={"properties": {"nodes": [node], "backup": backup, **mirror}})
+    refused = stack.preview(check=False)
+    assert "1. archiveUrl: it is a secret" in refused.text, refused.text
+    assert "t0ken" not in refused.text
+
     # As release 0.3 allowed: any spelling of an enum, and a known output for a plain property.
-    loose = {"logLevel": "WARN", "quota": {"fn::secret": "4GiB"}}
+    loose = {"logLevel": "WARN", "drift": {"fn::secret": True}}
     hosts = ["${machine.stdout}", {"address": "${machine.stdout}", "sshUser": "dba"}]
     loose["clients"] = {"pg": {"kind": "patroni", "prefix": "/pg/", "hosts": hosts}}
-    edit(stack, etcd={"properties": {"nodes": [node], "backup": True, **loose}}, monitor=monitor)
+    edit(stack, etcd={"properties": {"nodes": [node], "backup": backup, **loose}}, monitor=monitor)
     edit(stack, "outputs", monitor={"url": "${monitor.url}"})
     preview = stack.preview()
     assert "etcd-servers" in preview.text, preview.text

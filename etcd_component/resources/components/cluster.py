@@ -154,8 +154,10 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
         result = self._run.state(ReviewedClusters).get(name)
         own_review = None
         if result is None:
+            exposed = self._run.state(Declarations).exposed_settings
+            configuration = Configuration((model,), (), exposed_secrets=exposed)
             with sdk.as_run_error():
-                own_review = UpdateReview(Configuration((model,), ())).perform()
+                own_review = UpdateReview(configuration).perform()
             model, result = own_review.configuration.clusters[0], own_review.results[name]
 
         self._register_component(name, opts, has_inputs=False)

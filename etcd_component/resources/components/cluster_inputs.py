@@ -13,7 +13,6 @@ from typing import Any
 
 import pulumi
 
-from etcd_component.advice.text import render_for_arguments
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.assumptions import is_left_open
 from etcd_component.inventory.arguments.loading import load_arguments, load_servers
@@ -38,7 +37,7 @@ class ClusterInputs(Inputs):
     _configuration: Configuration
 
     def __init__(self, run: EngineRun, name: str, args: object, *, protect: bool) -> None:
-        super().__init__(args)
+        super().__init__(args, run.previous)
         self._run, self._name, self._protect = run, name, protect
 
     async def review(self, component: pulumi.Resource) -> tuple[Cluster, UpdateReview]:
@@ -54,9 +53,7 @@ class ClusterInputs(Inputs):
         assumed = await run_in_thread(load)
         transport_guard.require_recorded(self._run.previous, assumed.clusters[0])
         configuration = await machines.add_resource_ids(assumed, self, self._node_paths())
-        review = await run_in_thread(
-            UpdateReview(configuration, words=render_for_arguments).perform
-        )
+        review = await run_in_thread(UpdateReview(configuration, words=self.words).perform)
         self._configuration = review.configuration
         if any(map(is_left_open, assumed.unknown)):
             # Pulumi would show an assumed value as certain. So load the model again with
@@ -79,7 +76,7 @@ class ClusterInputs(Inputs):
             for_resources=for_resources,
         )
         clusters = (apply_protect(each, protect=self._protect) for each in configuration.clusters)
-        return replace(configuration, clusters=tuple(clusters))
+        return replace(configuration, clusters=tuple(clusters), exposed_secrets=tuple(self.exposed))
 
     def _node_paths(self) -> dict[int, str]:
         """Return the path of each node in the arguments, such as `nodes[0]`, by its `seq`."""

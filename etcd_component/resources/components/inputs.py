@@ -13,6 +13,7 @@ from pulumi.output import Unknown
 from etcd_component.advice.text import Text, change_in_both, render_for_arguments
 from etcd_component.inventory.arguments.table import LOGIN
 from etcd_component.inventory.arguments.tree import UNKNOWN
+from etcd_component.inventory.exposed_secrets import is_exposed
 from etcd_component.inventory.values.age_keys import is_declined
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan.engine.replace_option import RefusedReplacement
@@ -20,10 +21,10 @@ from etcd_component.resources import sdk
 from etcd_component.resources.components.args_mapping import as_mapping
 from etcd_component.resources.messages import display
 from etcd_component.shared.io.printable import printable_message
+from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 
 _T = TypeVar("_T")
 _LOGIN: Final = re.compile(rf"((nodes|clients\..+\.hosts)\[\d+\]\.)?({LOGIN})\b")
-_CREDENTIAL: Final = re.compile(rf"{_LOGIN.pattern}|.*(password|passphrase|identity|_key|_cert)$")
 _CLIENT: Final = re.compile(r"clients\.[^[]+")
 _NO_CHANGES: Final = Text(
     "this component was not changed. Fix: correct the other errors and run {pulumi:up} for the"
@@ -34,10 +35,13 @@ _NO_CHANGES: Final = Text(
 class Inputs:
     """The arguments of one component."""
 
-    def __init__(self, args: Any) -> None:
+    def __init__(self, args: Any, previous: StackRecord = UNAVAILABLE) -> None:
         """Copy the arguments, because the program may go on to change its lists and dicts."""
         self._args = as_mapping(args)
+        self._previous = previous
         self._secrets: set[str] = set()
+        self.exposed: list[str] = []
+        """The places of the secret Outputs that the state would newly show in plain text."""
         self._hosts: dict[str, Any] = {}
         """The `hosts` of each client, as the program has passed them."""
         self.sources: dict[str, set[pulumi.Resource]] = {}
@@ -52,7 +56,7 @@ class Inputs:
         return await self._resolve(self._args, "")
 
     async def resolve_hosts(self) -> dict[str, Any]:
-        """Return the `hosts` of each client, with UNKNOWN for an entry that has failed.
+        """Return the `hosts` of each client, with UNKNOWN for an entry that is unusable.
 
         Call this only after the cluster's steps are registered. The method adds the resources
         behind these Outputs to `sources`, and the steps must not depend on those resources.
@@ -65,8 +69,9 @@ class Inputs:
     async def _resolve_servers(self, value: Any, place: str) -> Any:
         if isinstance(value, list):
             return [await self._resolve_servers(e, f"{place}[{at}]") for at, e in enumerate(value)]
+        exposed_before = len(self.exposed)
         try:
-            return await self._resolve(value, place)
+            found = await self._resolve(value, place)
         except Exception as error:
             if not (sdk.is_failed_dependency(error) or isinstance(error, pulumi.RunError)):
                 raise
@@ -78,6 +83,13 @@ class Inputs:
                 )
             )
             return UNKNOWN
+        # The update is under way, so it is too late for a refusal.
+        for secret in (exposed := self.exposed[exposed_before:]):
+            display.warn(
+                f"{secret} is a secret that messages would show, so no files go there. Fix: pass it"
+                " through `Output.unsecret`"
+            )
+        return UNKNOWN if exposed else found
 
     async def _resolve(self, value: Any, place: str) -> Any:
         if isinstance(value, pulumi.Output):
@@ -97,11 +109,9 @@ class Inputs:
                 )
             if await value.is_secret():
                 self._note_secret(found)
-                if isinstance(found, str) and not _CREDENTIAL.match(place):
-                    display.warn(
-                        f"{place} is a secret, but previews and the state may show it in plain"
-                        " text. To accept that, pass it through `unsecret`"
-                    )
+                name = place.rpartition(".")[2].partition("[")[0]
+                if is_exposed(name, found, self._previous):
+                    self.exposed.append(place or "args")
             return found
         if inspect.isawaitable(value):
             return await self._resolve(as_mapping(await value, place), place)
@@ -146,6 +156,10 @@ class Inputs:
             return words
 
         return change_in_both(masked, text)
+
+    def words(self, text: str) -> str:
+        """Word a message of the review. It must not show a secret that is about to be refused."""
+        return render_for_arguments(self.without_secrets(text) if self.exposed else text)
 
     def start(self, subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future[_T]:
         """Run `registration` in the background, and return its future.

@@ -4,13 +4,12 @@ import asyncio
 import os
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, cast
 
 import pulumi
 
-from etcd_component.advice.text import render_for_arguments
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.loading import load_monitor
 from etcd_component.model import Monitor as Model
@@ -100,17 +99,19 @@ class Monitor(pulumi.ComponentResource):
             self._register_children(model, ready, sources=[])
             return
 
+        arguments = inputs.Inputs({})
+
         async def register_later() -> Configuration:
             configuration = Configuration((), (), model)
-            await self._review_and_register(configuration, await _children_of(clusters), sources=[])
+            await self._review_and_register(configuration, await _children_of(clusters), arguments)
             return configuration
 
-        self._pending = inputs.Inputs({}).start(resource_names.MONITOR, register_later())
+        self._pending = arguments.start(resource_names.MONITOR, register_later())
 
     def _init_from_arguments(self, args: MonitorArgs, opts: pulumi.ResourceOptions | None) -> None:
         """Register the children once the clusters and the Outputs in `args` have resolved."""
         self._register_component(opts)
-        arguments = inputs.Inputs(args.monitor)
+        arguments = inputs.Inputs(args.monitor, self._previous)
 
         async def register_later() -> Configuration:
             clusters = await _children_of(args.clusters)
@@ -119,8 +120,9 @@ class Monitor(pulumi.ComponentResource):
             configuration = await inputs.run_in_thread(
                 lambda: load(previous=self._previous, offline=sdk.is_mocked())
             )
+            configuration = replace(configuration, exposed_secrets=tuple(arguments.exposed))
             transport_guard.require_recorded(self._previous, cast("Model", configuration.monitor))
-            await self._review_and_register(configuration, clusters, arguments.sources_of())
+            await self._review_and_register(configuration, clusters, arguments)
             return configuration
 
         self._pending = arguments.start(resource_names.MONITOR, register_later())
@@ -136,16 +138,17 @@ class Monitor(pulumi.ComponentResource):
         self,
         configuration: Configuration,
         clusters: Sequence[ClusterResources],
-        sources: Sequence[pulumi.Resource],
+        arguments: inputs.Inputs,
     ) -> None:
         # The resources in the component's `depends_on` may set up the machine. The URN resolves
         # after those resources, so wait for it before connecting.
         await self.urn.future()
         review = await inputs.run_in_thread(
-            UpdateReview(configuration, words=render_for_arguments).perform
+            UpdateReview(configuration, words=arguments.words).perform
         )
         review.summarise_monitor([cluster.model for cluster in clusters])
-        self._register_children(cast("Model", review.configuration.monitor), clusters, sources)
+        model = cast("Model", review.configuration.monitor)
+        self._register_children(model, clusters, arguments.sources_of())
         review.check_logins(self.urn)
 
     def _register_children(

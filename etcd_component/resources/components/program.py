@@ -6,6 +6,7 @@ state and the machines, and refuses an unsafe update.
 
 import os
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -13,14 +14,15 @@ import pulumi
 
 from etcd_component import inventory, model
 from etcd_component.advice.text import Text
-from etcd_component.inventory import stack_file
+from etcd_component.inventory import exposed_secrets, stack_file
 from etcd_component.inventory.plaintext_secrets import plaintext_warnings
-from etcd_component.inventory.stack_config import KEYS, GetSetting, with_configuration
+from etcd_component.inventory.stack_config import KEYS, NAMESPACE, GetSetting, with_configuration
 from etcd_component.model import deprecated
 from etcd_component.observe.pulumi_arguments import config_file, pulumi_arguments
 from etcd_component.resources import sdk
 from etcd_component.resources.components.stack_settings import stack_setting
 from etcd_component.resources.engine import run
+from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.messages import display
 
 if TYPE_CHECKING:
@@ -148,14 +150,20 @@ def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration
         # real update, which needs the SSH logins. So skip their lookup only if Pulumi's resource
         # monitor is set, which here means that a test has installed mocks.
         return inventory.load(get, environ, offline=bool(pulumi.runtime.settings.get_monitor()))
-    _, directory, file = _stack_file()
-    return inventory.load(
+    stack, directory, file = _stack_file()
+    current = run.current()
+    configuration = inventory.load(
         get,
         environ,
-        previous=run.current().previous,
+        previous=current.previous,
         stack=run.stack_name(),
         config_file=os.path.relpath(file, directory),
     )
+    written = stack_file.settings(stack, directory, file)
+    secret_keys = [key for key in KEYS if pulumi.runtime.is_config_secret(f"{NAMESPACE}:{key}")]
+    exposed = exposed_secrets.in_settings(get, written, current.previous, secret_keys)
+    current.state(Declarations).exposed_settings = exposed
+    return replace(configuration, exposed_secrets=exposed)
 
 
 def _stack_file() -> tuple[str, Path, Path]:

@@ -1,16 +1,18 @@
 """Decode the record of a whole stack from its state."""
 
 from collections.abc import Iterator, Mapping
+from functools import partial
 from typing import Any
 
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.resource_names import Step
-from etcd_component.state.decoding import machines, pki
+from etcd_component.state.decoding import machines, pki, visible_text
 from etcd_component.state.decoding.cluster import cluster_record
 from etcd_component.state.last_update import LastUpdate, RecordedCommand, Resource, parse
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.monitor import MonitorRecord
 from etcd_component.state.records.stack import Deletion, ResourceRecord, StackRecord
+from etcd_component.state.records.visible_text import VisibleText
 from etcd_component.state.steps import StepKind, login_for_deletion
 
 
@@ -47,6 +49,7 @@ def stack_record(state: LastUpdate) -> StackRecord:
         retained=retained,
         logins=frozenset(each.login for each in state.commands.values() if each.login),
         transports=state.transports,
+        visible_text=VisibleText(partial(visible_text.texts, state)),
     )
 
 

@@ -12,6 +12,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.machine import MachineRecord
 from etcd_component.state.records.monitor import MonitorRecord
+from etcd_component.state.records.visible_text import VisibleText
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +67,7 @@ class StackRecord:
     """The logins of all recorded Commands, as far as they can be decrypted."""
     transports: Mapping[str, frozenset[Transport]] = field(default_factory=dict)
     """The SSH transports (built-in or OpenSSH) of the steps, by cluster; "" is the monitor."""
+    visible_text: VisibleText = field(default_factory=VisibleText, repr=False, compare=False)
 
     def cluster(self, name: str) -> ClusterRecord:
         """Return the record of a cluster, which is empty if the cluster is new."""

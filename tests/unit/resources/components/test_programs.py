@@ -34,18 +34,6 @@ def test_error_repeats_no_secret_output(args):
     assert "s3cr3t" not in str(error.value)
 
 
-def test_secret_that_the_state_shows_gets_a_warning(monkeypatch):
-    said = []
-    monkeypatch.setattr(pulumi, "warn", said.append)
-
-    def program():
-        text = pulumi.Output.secret("https://mirror/s3cr3t")
-        EtcdCluster("etcd", nodes(ADDRESS, archive_url=text, root_password=text))
-
-    record(program, preview=True)
-    assert [text.split()[0] for text in said if "plain text" in text] == ["archive_url"]
-
-
 @pytest.mark.parametrize("place", ["backup.passphrase", "users", "rm_data", "ssh.bastion"])
 def test_output_without_a_value_selects_no_default_but_for_a_login(monkeypatch, place):
     monkeypatch.setattr(sdk, "is_mocked", lambda: False)

@@ -53,7 +53,7 @@ def test_a_server_may_depend_on_its_cluster(hosts, expected):
     def program():
         late, resolve = pulumi.deferred_output()
         made = cluster(hosts(late))
-        address = pulumi.Output.all(**made.outputs).apply(lambda _: A)
+        address = pulumi.Output.unsecret(pulumi.Output.all(**made.outputs).apply(lambda _: A))
         opts = pulumi.ResourceOptions(depends_on=[made])
         resolve(pulumi.Stash("database", input=address, opts=opts).output)
 
@@ -63,10 +63,10 @@ def test_a_server_may_depend_on_its_cluster(hosts, expected):
 
 
 def test_a_failed_or_invalid_output_leaves_out_only_its_server(said):
-    result = record(lambda: cluster([unknown(), pulumi.Output.secret("no address"), A]))
+    result = record(lambda: cluster([unknown(), pulumi.Output.from_input("no address"), A]))
     assert recorded(result) == [f"root@{A}"]
     assert "clients.pg.hosts[0] has no value" in str(said)
-    assert 'clients.pg.hosts[1]: "[secret]" is neither' in str(said)
+    assert 'clients.pg.hosts[1]: "no address" is neither' in str(said)
 
 
 def test_a_preview_knows_the_cluster_without_its_servers():

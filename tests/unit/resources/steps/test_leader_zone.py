@@ -84,12 +84,6 @@ def test_unknown_zones_are_left_open(warned, is_new):
     assert "zone" not in str(warned)
 
 
-def test_a_secret_zone_works_with_a_warning(warned):
-    made = record(program=lambda: program(pulumi.Output.secret), before=LastUpdate())
-    assert "--voter etcd-2" in made.command("etcd-1-leader-zone").script
-    assert "leader_zone is a secret, but" in str(warned)
-
-
 @pytest.mark.parametrize(
     ("option", "has_run", "transfers"),
     [
