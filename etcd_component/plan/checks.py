@@ -16,6 +16,7 @@ from typing import Final
 from etcd_component.plan import conflicts
 from etcd_component.plan.access import (
     cert_logins,
+    disconnects,
     former_files,
     generations,
     root_password,
@@ -249,6 +250,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         early_edits.warnings,
         lockouts.warnings,
         rule.warnings,
+        disconnects.warn_of_pending,
         known_members.warn_of_waits,
         reachability_problems.warnings,
         former_files.warn_of_failing_files,

@@ -17,7 +17,6 @@ from etcd_component.advice.message import Rank
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.plan import recovery
-from etcd_component.plan.access import disconnects
 from etcd_component.plan.delivery import reachability_problems, stored_logins, tokens
 from etcd_component.plan.delivery.types import Deferral
 from etcd_component.plan.engine.review_scope import advise_on_other_clusters
@@ -102,7 +101,6 @@ def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
         yield from outages.warn_of_cure(stack, plan)
         yield from outages.remind_of_pause(stack, plan)
         yield from stored_logins.warnings(stack, plan)
-    yield from disconnects.warn_of_pending(stack)
 
 
 def object_to_disconnect(stack: StackPlan, plan: ClusterPlan, *, restarts: bool) -> str:
