@@ -182,7 +182,7 @@ _RELEASE: Final = (
         " 3.5.26, removed members can come back in an upgrade."
         " [Versions](../operations/versions.md).",
         default=releases.default(),
-        example=releases.default(),
+        example="3.7.1",
         effect=_RESTART,
     ),
     Parameter(

@@ -29,7 +29,6 @@ EXAMPLES = {
     **{("etcd_defrag", each.name): each.example for each in defrag.FIELDS},
     # These examples equal what the cluster below has.
     ("etcd_seq",): 2,
-    ("etcd_version",): "3.7.1",
     ("ansible_become",): False,
     ("etcd_ca_signing",): 2,
     ("etcd_backup",): False,
