@@ -5,12 +5,15 @@ A recovery does one of these:
 - It repairs or removes a member that does not serve.
 - It cures a cluster that takes no writes.
 - It restores the stack's own login to etcd.
-- It replaces an expired CA.
+- It replaces an expired CA or certificate.
 - It finishes or undoes a begun restore or destroy.
 
 The definition applies to steps, and not to whole updates, so an ordinary edit beside a recovery
 stays ordinary. It rests on what was observed. The order of resources must not, and so uses
 `ClusterPlan.may_recover`, which needs only the edit.
+
+The refusals that protect secrets and the state stop a whole update. They ask `is_exempt`, or
+`may_be_exempt` if they come before the machines are asked, and `is_bystander`.
 """
 
 from dataclasses import dataclass
@@ -21,7 +24,7 @@ from etcd_component.plan.delivery import tokens
 from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import logins
-from etcd_component.plan.pki.types import Reissue
+from etcd_component.plan.pki.certificates import ends_within
 from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -66,19 +69,27 @@ def is_recovery(stack: StackPlan, plan: ClusterPlan) -> bool:
     return steps.has_recovery and not steps.has_ordinary
 
 
-def is_possible(stack: StackPlan, plan: ClusterPlan) -> bool:
-    """Return whether `classify` may find a recovery once everything has been observed.
+def is_exempt(stack: StackPlan) -> bool:
+    """Return whether a refusal of the whole update would block the recovery of any cluster."""
+    return stack.run.has_recovery or any(_must_go_on(stack, plan) for plan in stack.clusters)
 
-    This is for a refusal that comes before those observations, and also in a preview that has none.
+
+def may_be_exempt(stack: StackPlan) -> bool:
+    """Return whether `is_exempt` may hold once everything has been observed."""
+    return stack.run.has_recovery or any(_may_have_fault(stack, plan) for plan in stack.clusters)
+
+
+def is_bystander(stack: StackPlan) -> bool:
+    """Return whether nothing is asked of these clusters, while one of another review may recover.
+
+    Each component of a program has its own review, and a refusal in any of them ends the update.
     """
-    if plan.may_recover or plan.previous.under_way:
-        return True
-    issued = (plan.pki.certificates.admin, *plan.pki.certificates.members.values())
-    if any(certificate.reissue is Reissue.EXPIRY for certificate in issued):
-        return True
-    if (seen := stack.observed.patroni.get(plan.cluster.name)) is None:
-        return bool(plan.leaving or plan.access.root.changes or replaced_members(stack))
-    return bool(not_serving(stack, plan) or _restores_login(plan, seen))
+    others = stack.previous.clusters.keys() - {plan.cluster.name for plan in stack.clusters}
+    if stack.run.whole_stack or not others:
+        return False
+    return not any(
+        plan.operations or plan.joining or logins.edits_users(plan) for plan in stack.clusters
+    )
 
 
 def classify(stack: StackPlan, plan: ClusterPlan) -> ClassifiedSteps:
@@ -164,6 +175,47 @@ def is_access_edit(plan: ClusterPlan, *, except_root: bool = False) -> bool:
         needs.discard(table.ROOT_PASSWORD)
     # A destroy has deleted the records with which an edit could be told from its own undoing.
     return bool(needs) and not (plan.unfinished_destroy or logins.finishes_edit(plan))
+
+
+def _must_go_on(stack: StackPlan, plan: ClusterPlan) -> bool:
+    if _is_half_created(plan):
+        return False
+    # A preview that asks no member cannot tell, so it leaves the decision to its update.
+    if plan.may_recover and plan.cluster.name not in stack.observed.patroni:
+        return True
+    return classify(stack, plan).has_recovery or _renews_expired(stack, plan)
+
+
+def _may_have_fault(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether the cluster needs a recovery, or was not asked although it may."""
+    if _is_half_created(plan):
+        return False
+    if recovers_cluster(stack, plan) or _renews_expired(stack, plan):
+        return True
+    if plan.adopting or not plan.previous.members:
+        return False
+    if (seen := stack.observed.patroni.get(plan.cluster.name)) is None:
+        is_open = plan.may_recover or (stack.run.is_preview and plan.previous.under_way)
+        return bool(is_open or plan.leaving or plan.access.root.changes or replaced_members(stack))
+    # Nobody has asked the learners and the lost machines.
+    is_unasked = any(each.learner or each.lost for each in plan.cluster.instances)
+    if (is_unasked and plan.may_recover) or seen.is_unread or ends_alarm(stack, plan):
+        return True
+    return bool(not_serving(stack, plan) or _restores_login(plan, seen))
+
+
+def _is_half_created(plan: ClusterPlan) -> bool:
+    """Return whether the first update has failed. No client waits for such a cluster yet."""
+    return Operation.CREATE in plan.previous.under_way and not plan.may_recover_cluster
+
+
+def _renews_expired(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether the stack's own certificate or a member's has expired, and is replaced."""
+    issued, before = plan.pki.certificates, plan.previous.pki.certificates
+    return any(
+        each.reissue and each.name in before and ends_within(before[each.name].end, 0, stack.now)
+        for each in (issued.admin, *issued.members.values())
+    )
 
 
 def _changes_logins(stack: StackPlan, plan: ClusterPlan, *, is_cure: bool) -> bool:

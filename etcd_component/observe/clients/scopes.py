@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.model import Cluster, Login, unnamed_keys
+from etcd_component.model import Cluster, Login
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -57,9 +57,8 @@ def read_view(
         cluster = replace(cluster, root_passwords=(root_password,))
     with scopes.ScopeReader(cluster, logins) as reader:
         seen = PatroniView(reader.read(scopes.declared_prefixes(cluster), leases=leases))
-        # Only Patroni's scopes and a key that must stay out of the state make a recovery special.
-        needs_health = seen.reading.scopes or unnamed_keys.find(logins.values())
-        if with_health and needs_health and not seen.is_unread:
+        # Several refusals of an update give way to a recovery. That of a destroy is for Patroni.
+        if with_health and (declared or seen.reading.scopes) and not seen.is_unread:
             seen = replace(seen, alarms=reader.alarms(), down=_find_down_voters(cluster, logins))
         if with_learners:
             seen = replace(seen, learners=reader.query_visible_learners())

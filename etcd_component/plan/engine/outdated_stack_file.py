@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from etcd_component.plan.engine.secrets_provider import compare
 from etcd_component.plan.problem import PlanProblem
-from etcd_component.plan.recovery import is_recovery
+from etcd_component.plan.recovery import is_exempt
 from etcd_component.plan.types import StackPlan
 
 
@@ -24,6 +24,6 @@ def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
 def _find_problem(stack: StackPlan) -> PlanProblem | None:
     recorded, declared = stack.observed.state_provider, stack.observed.file_provider
     problem = compare(stack.run.stack, recorded, declared, has_begun=not stack.run.is_preview)
-    if problem and any(is_recovery(stack, each) for each in stack.clusters):
+    if problem and is_exempt(stack):
         return replace(problem, is_warning=True)
     return problem

@@ -61,15 +61,8 @@ def check(stack: StackPlan) -> Iterator[PlanProblem]:
 
 
 def refuse_before_inspection(stack: StackPlan) -> Iterator[PlanProblem]:
-    """Refuse an adoption or a restore before its inspection sends first secrets to such a sudo.
-
-    Not all is observed yet that tells a member's repair from an ordinary restart. So leave any
-    update that may be such a repair to `check`.
-    """
-    if not stack.run.has_recovery and not any(
-        recovery.recovers_cluster(stack, plan) if plan.may_recover_cluster else plan.may_recover
-        for plan in stack.clusters
-    ):
+    """Refuse an adoption or a restore before its inspection sends first secrets to such a sudo."""
+    if not recovery.may_be_exempt(stack):
         inspected = (each for each in list_nodes(stack) if each.is_first and each.prints_secrets)
         yield from _report(stack, inspected, lambda _: _Outcome.REFUSE)
 
@@ -147,22 +140,10 @@ def has_had_secrets(previous: StackRecord, node: Node) -> bool:
     )
 
 
-def has_recovery(stack: StackPlan) -> bool:
-    """Return whether a refusal of the update would block a recovery.
-
-    The members of a half-created cluster do not serve either, but no client waits for them yet.
-    """
-    return stack.run.has_recovery or any(
-        recovery.classify(stack, plan).has_recovery
-        for plan in stack.clusters
-        if plan.may_recover_cluster or Operation.CREATE not in plan.previous.under_way
-    )
-
-
 def _decide(stack: StackPlan, recipient: Recipient) -> _Outcome:
     if not recipient.is_first:
         return _Outcome.WARN
-    is_recovery = has_recovery(stack)
+    is_recovery = recovery.is_exempt(stack)
     if recipient.name:
         return _Outcome.WARN if is_recovery else _Outcome.REFUSE
     delivers = stack.run.is_update and not stack.run.is_limited

@@ -69,7 +69,7 @@ class _Planner:
             Reissue.SIGNER: changes_signer,
             Reissue.VALIDITY: before.hours > 0 and days != settings.cert_days,
             Reissue.POSTDATED: is_postdated(before.pem, self.now),
-            Reissue.EXPIRY: _ends_within(before.end, settings.cert_renew_days, self.now),
+            Reissue.EXPIRY: ends_within(before.end, settings.cert_renew_days, self.now),
         }
         return CertificatePlan(
             name=name,
@@ -124,7 +124,8 @@ def _is_other_ca(before: str, after: str) -> bool:
     return bool(before) and (bodies(before) or before) != (bodies(after) or after)
 
 
-def _ends_within(end: str, days: int, now: float) -> bool:
+def ends_within(end: str, days: int, now: float) -> bool:
+    """Return whether a certificate ends within so many days; False if its end is unknown."""
     try:
         return datetime.fromisoformat(end) - timedelta(days=days) <= datetime.fromtimestamp(
             now, UTC

@@ -16,16 +16,17 @@ from etcd_component.text.words import join_words
 def refuse_omission(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse an S3 or SFTP target without a passphrase, recipients or `passphrase: false`.
 
-    A recovery only gets a warning. That holds for a recovery of any cluster, because a refusal
-    stops the update of all.
+    A restore only gets a warning, and so does a recovery of any cluster, because a refusal stops
+    the update of all.
     """
     for plan in stack.clusters:
         backup = plan.cluster.settings.backup
         if not backup or backup.allows_plain or not stack.run.may_update(plan.cluster.name):
             continue
         if targets := backup.plain_offsite_targets:
-            recovers = any(recovery.is_possible(stack, each) for each in stack.clusters)
-            yield _problem(plan, targets, is_warning=recovers and not _begins_leak(plan, targets))
+            goes_on = plan.restore or recovery.may_be_exempt(stack) or recovery.is_bystander(stack)
+            is_warning = bool(goes_on) and not _begins_leak(plan, targets)
+            yield _problem(plan, targets, is_warning=is_warning)
 
 
 def recorded_settings(previous: ClusterRecord) -> Mapping[str, Any]:

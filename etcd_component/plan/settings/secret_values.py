@@ -7,15 +7,14 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.plan import recovery
 from etcd_component.plan.problem import PlanProblem
-from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.operations.operations import Operation
+from etcd_component.plan.types import StackPlan
 
 
 def refuse_exposed(stack: StackPlan) -> Iterator[PlanProblem]:
     """Refuse each secret that would become visible. A recovery only gets a warning."""
     if not stack.run.is_update:
         return
-    is_warning = any(_may_recover(stack, plan) for plan in stack.clusters)
+    is_warning = recovery.may_be_exempt(stack)
     for place in stack.configuration.exposed_secrets:
         if is_warning:
             text = Coded(
@@ -31,12 +30,6 @@ def refuse_exposed(stack: StackPlan) -> Iterator[PlanProblem]:
             )
             fix = Text("use a value that is not confidential, and {how}", how=_how_to_unmark(place))
         yield PlanProblem(place, text, by_hand(Action.OTHER, fix), is_warning=is_warning)
-
-
-def _may_recover(stack: StackPlan, plan: ClusterPlan) -> bool:
-    # A failed create has no data to recover, and its correction is often a new mirror.
-    is_created = Operation.CREATE not in plan.previous.under_way or bool(plan.restore)
-    return is_created and recovery.is_possible(stack, plan)
 
 
 def _how_to_unmark(place: str) -> str:

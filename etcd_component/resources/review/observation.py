@@ -18,6 +18,7 @@ from etcd_component.observe.nodes.unreachable import mark_absent, mark_kept_pref
 from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.observe.restore.restore_source import FoundBackup, locate
+from etcd_component.plan import recovery
 from etcd_component.plan.build import replan
 from etcd_component.plan.delivery.reachability import find_guarded_removal
 from etcd_component.plan.machines import sudo_logs
@@ -66,7 +67,7 @@ def try_connections(plan: StackPlan) -> StackPlan:
     findings = engine_run.current().state(SudoFindings)
     findings.settings |= plan.observed.sudo
     findings.has_had_secrets = partial(sudo_logs.has_had_secrets, plan.previous)
-    findings.has_recovery |= sudo_logs.has_recovery(plan)
+    findings.has_recovery |= recovery.is_exempt(plan)
     return plan
 
 

@@ -2,10 +2,8 @@
 
 from dataclasses import replace
 
-from etcd_component.observe.clients import voters
 from etcd_component.plan.engine import state_room
-from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.plan.types import StackPlan
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.state.local import room
 
@@ -20,19 +18,5 @@ def find_shortage(plan: StackPlan, run: EngineRun) -> StackPlan:
     if run.copy_guard and state_room.may_wait(plan):
         run.copy_guard.require_copy()
     growth = state_room.growth(plan)
-    if not (shortage := room.find_shortage(run.state_files, room.FOR_AN_UPDATE, growth=growth)):
-        return plan
-    views = {**plan.observed.patroni}
-    for each in plan.clusters:
-        if view := views.get(each.cluster.name):
-            views[each.cluster.name] = _with_health(each, view)
-    return replace(plan, observed=replace(plan.observed, state_shortage=shortage, patroni=views))
-
-
-def _with_health(plan: ClusterPlan, view: PatroniView) -> PatroniView:
-    """Add what tells a recovery from an edit, which was not read for a cluster without Patroni."""
-    if view.is_unread or view.reading.scopes:
-        return view
-    return voters.read_with_health(
-        plan, lambda: voters.explain_failure(view, plan.previous, plan.cluster)
-    )
+    shortage = room.find_shortage(run.state_files, room.FOR_AN_UPDATE, growth=growth)
+    return replace(plan, observed=replace(plan.observed, state_shortage=shortage))

@@ -157,6 +157,7 @@ def test_a_recovery_warns_of_a_new_member_and_skips_a_new_server(site):
 
 def test_a_repair_of_a_serving_member_is_no_recovery(site):
     plan = stack_plan_of(after(3), edit_first(cluster(4), repair=1))
+    plan = having_seen(plan, patroni={"etcd": PatroniView(ScopesReading())})
     assert site.review(plan, FOURTH).refusals == (REFUSED,)
 
 
