@@ -22,7 +22,10 @@ _DECLARED: Final[Mapping[str, Declaration]] = {
     name: each.declaration for each in _ARGUMENTS for name in (each.name, each.declaration.name)
 }
 """The declarations by their names, both as arguments and in an inventory."""
-_ENCRYPTED: Final = frozenset(name for name, each in _DECLARED.items() if each.type.is_secret)
+_ENCRYPTED: Final = frozenset(
+    {"access_key", *(name for name, each in _DECLARED.items() if each.type.is_secret)}
+)
+"""The declared secrets, and the access key of S3, which is stored only beside its secret key."""
 _PUBLIC: Final = frozenset({"ca_cert", "etcd_ca_cert", "host_key", "bastion_host_key"})
 """What a machine shows to anybody who connects. It often comes from one secret with its key."""
 _NESTED: Final = frozenset({"", *(each.name for each in _ARGUMENTS if each.shape)})

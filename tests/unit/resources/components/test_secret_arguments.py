@@ -67,6 +67,18 @@ def test_the_advice_ends_the_refusal_and_passwords_stay_encrypted():
     assert "hush-hush" not in visible
 
 
+def test_an_access_key_of_s3_may_be_a_secret_and_stays_one():
+    def program():
+        target = {"kind": "s3", "url": "https://s3.example.com", "bucket": "b"}
+        target |= {"access_key": secret(TOKEN), "secret_key": secret("hush-hush")}
+        backup = {"passphrase": False, "targets": {"far": target}}
+        EtcdCluster("etcd", nodes(ADDRESS, backup=backup))
+
+    visible = stack_of(state_of(program)).visible_text
+    assert "https://s3.example.com" in visible
+    assert TOKEN not in visible
+
+
 def test_a_secret_of_the_monitor_is_refused():
     def program():
         cluster = EtcdCluster("etcd", nodes(ADDRESS))
@@ -137,7 +149,7 @@ def test_only_declared_secrets_and_public_keys_may_be_secret():
     arguments = [each for shape in SHAPES for each in shape.arguments.values()]
     allowed = {each.name for each in arguments if not is_exposed(each.name, TOKEN, NEW)}
     secrets = {each.name for each in arguments if each.declaration.type.is_secret}
-    assert allowed - secrets == {"ca_cert", "host_key", "bastion_host_key"}
+    assert allowed - secrets == {"ca_cert", "host_key", "bastion_host_key", "access_key"}
     assert all(each.declaration.type.is_secret for each in arguments if each.name in secrets)
 
 
