@@ -95,11 +95,15 @@ def _entries(document: _Document) -> dict[AccessEntry, Any]:
     }
 
 
-def _clients(document: _Document) -> set[str]:
-    """Return the listed clients, and the names that are both a user and its only role."""
+def _clients(document: _Document) -> Collection[str]:
+    """Return the names of the clients.
+
+    A state that lists none, as that of release 0.2, has each as a user and its only role.
+    """
+    if "clients" in document:
+        return {*document["clients"]}
     entries, roles = _entries(document), document.get("roles", ())
-    alike = {name for name in roles if entries.get(AccessEntry("user", name)) == [name]}
-    return alike.union(document.get("clients", ()))
+    return {name for name in roles if entries.get(AccessEntry("user", name)) == [name]}
 
 
 def _group_by_client(

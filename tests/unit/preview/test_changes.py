@@ -488,6 +488,11 @@ ACCESS: dict[str, Any] = {
             "role app gets other permissions",
         ),
         (ACCESS, ACCESS | {"users": (TIM,)}, "user old is removed"),
+        (
+            ACCESS | {"users": (User("app", ("app",)),)},
+            ACCESS | {"users": ()},
+            "user app is removed",
+        ),
         ({}, {"clients": (Client("pg", "patroni", PREFIX),)}, "client pg is created"),
         (
             ACCESS,
