@@ -148,7 +148,7 @@ class Stack:
         )
         written = stack_file.settings(stack, Path.cwd()) if stack and for_update else {}
         exposed = exposed_secrets.in_settings(self._get, written, previous)
-        return replace(configuration, clusters=tuple(completed), exposed_secrets=exposed)
+        return replace(configuration, clusters=tuple(completed), exposed_places=exposed)
 
     def declared_logins(self) -> tuple[LoginSettings, list[Login], list[Login]]:
         """Return the SSH settings, the nodes' logins, and the logins on the clients' machines.

@@ -73,7 +73,7 @@ class Configuration:
 
     All are kept, because an existing cluster that the stack adopts may run any release.
     """
-    exposed_secrets: tuple[str, ...] = ()
+    exposed_places: tuple[str, ...] = ()
     """The paths of the secret arguments or settings that the state would newly show."""
 
     @property

@@ -26,7 +26,7 @@ class UnnamedKey:
     """Whether only a bastion needs the key."""
 
     @property
-    def problem(self) -> str:
+    def exposure(self) -> Coded:
         """Why a login with this key is refused."""
         return Coded(
             "ssh-key-unnamed",
@@ -58,7 +58,7 @@ class UnnamedKey:
 
     def refusal(self, *, has_flag: bool = False) -> str:
         """Return the problem and its remedy as one message."""
-        return self.problem + ". Fix: " + self.remedy(has_flag=has_flag)
+        return self.exposure + ". Fix: " + self.remedy(has_flag=has_flag)
 
 
 def find(logins: Iterable[Login]) -> list[UnnamedKey]:

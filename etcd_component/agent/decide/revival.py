@@ -35,7 +35,7 @@ class RestoredAccess:
     """The roles of each user except root."""
     roles: Mapping[str, Sequence[Mapping[str, str]]] = field(default_factory=dict)
     """The permissions of each role, as etcd's API takes them."""
-    with_password: Sequence[str] = ()
+    password_users: Sequence[str] = ()
     members: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """The member keys of each of Patroni's scopes, by prefix."""
 
@@ -94,7 +94,7 @@ def _find_needed(
     """Return, by prefix, the undeclared logins that the Patroni of a scope may need."""
     logins = [
         EtcdLogin(name, {}, {role: restored.roles.get(role, ()) for role in restored.users[name]})
-        for name in restored.with_password
+        for name in restored.password_users
     ]
     excluded = {*rules.users, *rules.timer_users}
     if current:

@@ -55,7 +55,7 @@ def read(name: str, scratch: Path, taken: int, scopes: Scopes) -> RestoredAccess
         taken,
         users={each.name: [*each.roles] for each in found},
         roles=roles,
-        with_password=[each.name for each in found if each.secret],
+        password_users=[each.name for each in found if each.secret],
         members=revival.list_members(scopes),
     )
 

@@ -21,7 +21,7 @@ def refuse_without_room(stack: StackPlan) -> Iterator[PlanProblem]:
     if (shortage := stack.observed.state_shortage) and not recovery.is_bystander(stack):
         is_warning = recovery.is_exempt(stack)
         remedy = shortage.remedy if is_warning else shortage.remedy + ", and repeat the command"
-        yield PlanProblem("", shortage.problem, remedy, is_warning=is_warning, separator=". Fix: ")
+        yield PlanProblem("", shortage.danger, remedy, is_warning=is_warning, separator=". Fix: ")
 
 
 def may_wait(stack: StackPlan) -> bool:

@@ -31,4 +31,4 @@ def refuse_unnamed(stack: StackPlan) -> Iterator[PlanProblem]:
         # A bystander's steps keep their recorded login, or `resources.engine.transport` refuses.
         servers = [server.login for server in stack.configuration.servers]
         for key in unnamed_keys.find([*nodes, *servers]):
-            yield PlanProblem("SSH login", key.problem, key.remedy(), separator=". Fix: ")
+            yield PlanProblem("SSH login", key.exposure, key.remedy(), separator=". Fix: ")

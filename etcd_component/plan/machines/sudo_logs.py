@@ -165,4 +165,4 @@ def _describe(outcome: _Outcome, place: str, recording: Recording, likewise: str
         # The delivery names the server again at the end of the update.
         return PlanProblem(place, text, fix, is_warning=True, afterwards="", separator=". Fix: ")
     fix += recording.AFTERMATH
-    return PlanProblem(place, recording.warning, fix, is_warning=True, separator=". Fix: ")
+    return PlanProblem(place, recording.exposure, fix, is_warning=True, separator=". Fix: ")

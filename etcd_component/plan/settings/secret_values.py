@@ -15,7 +15,7 @@ def refuse_exposed(stack: StackPlan) -> Iterator[PlanProblem]:
     if not stack.run.is_update:
         return
     is_warning = recovery.may_be_exempt(stack)
-    for place in stack.configuration.exposed_secrets:
+    for place in stack.configuration.exposed_places:
         if is_warning:
             text = Coded(
                 "secret-exposed-in-recovery",

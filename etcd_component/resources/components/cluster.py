@@ -155,7 +155,7 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
         own_review = None
         if result is None:
             exposed = self._run.state(Declarations).exposed_settings
-            configuration = Configuration((model,), (), exposed_secrets=exposed)
+            configuration = Configuration((model,), (), exposed_places=exposed)
             with sdk.as_run_error():
                 own_review = UpdateReview(configuration).perform()
             model, result = own_review.configuration.clusters[0], own_review.results[name]

@@ -76,7 +76,7 @@ class ClusterInputs(Inputs):
             for_resources=for_resources,
         )
         clusters = (apply_protect(each, protect=self._protect) for each in configuration.clusters)
-        return replace(configuration, clusters=tuple(clusters), exposed_secrets=tuple(self.exposed))
+        return replace(configuration, clusters=tuple(clusters), exposed_places=tuple(self.exposed))
 
     def _node_paths(self) -> dict[int, str]:
         """Return the path of each node in the arguments, such as `nodes[0]`, by its `seq`."""

@@ -120,7 +120,7 @@ class Monitor(pulumi.ComponentResource):
             configuration = await inputs.run_in_thread(
                 lambda: load(previous=self._previous, offline=sdk.is_mocked())
             )
-            configuration = replace(configuration, exposed_secrets=tuple(arguments.exposed))
+            configuration = replace(configuration, exposed_places=tuple(arguments.exposed))
             transport_guard.require_recorded(self._previous, cast("Model", configuration.monitor))
             await self._review_and_register(configuration, clusters, arguments)
             return configuration

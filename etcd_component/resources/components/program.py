@@ -163,7 +163,7 @@ def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration
     secret_keys = [key for key in KEYS if pulumi.runtime.is_config_secret(f"{NAMESPACE}:{key}")]
     exposed = exposed_secrets.in_settings(get, written, current.previous, secret_keys)
     current.state(Declarations).exposed_settings = exposed
-    return replace(configuration, exposed_secrets=exposed)
+    return replace(configuration, exposed_places=exposed)
 
 
 def _stack_file() -> tuple[str, Path, Path]:

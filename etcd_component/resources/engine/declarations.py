@@ -21,7 +21,7 @@ class Declarations:
     has_prerequisites: bool = False
     """Whether a component has `depends_on`. Those resources may set up the SSH logins."""
     exposed_settings: tuple[str, ...] = ()
-    """The `exposed_secrets` that `load` has found, for the review of each of its models."""
+    """The `exposed_places` that `load` has found, for the review of each of its models."""
     _models: dict[str, Cluster] = field(default_factory=dict, repr=False)
 
     def add_name(self, name: str) -> None:

@@ -66,7 +66,7 @@ def try_connections(plan: StackPlan) -> StackPlan:
     plan = sudo_settings.observe_nodes(plan, has_changes=has_sudo and _has_changes(plan))
     findings = engine_run.current().state(SudoFindings)
     findings.settings |= plan.observed.sudo
-    findings.has_had_secrets = partial(sudo_logs.has_had_secrets, plan.previous)
+    findings.was_served = partial(sudo_logs.has_had_secrets, plan.previous)
     findings.has_recovery |= recovery.is_exempt(plan)
     return plan
 

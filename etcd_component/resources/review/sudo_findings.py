@@ -14,7 +14,7 @@ class SudoFindings:
 
     settings: dict[Account, SudoSettings] = field(default_factory=dict)
     """The answers of the machines, so that the delivery need not ask them again."""
-    has_had_secrets: Callable[[Node], bool] = lambda _: False
+    was_served: Callable[[Node], bool] = lambda _: False
     """A function that says whether an earlier update has sent secrets to a machine."""
     has_recovery: bool = False
     """Whether a cluster is being recovered, which the refusal of a later review would interrupt."""
@@ -24,7 +24,7 @@ class SudoFindings:
 
         The review has asked most new servers, but not those that were down or come from Outputs.
         """
-        if server.login.obstacle or self.has_had_secrets(server):
+        if server.login.obstacle or self.was_served(server):
             return server
         settings = self.settings.get(account_of(server.login))
         if settings is None or settings.failure:

@@ -57,7 +57,7 @@ class Recording:
         )
 
     @property
-    def warning(self) -> str:
+    def exposure(self) -> Coded:
         """What happens on a machine that gets secrets all the same, as a clause."""
         return Coded(
             "sudo-records-secrets",
@@ -70,7 +70,7 @@ class Recording:
     @property
     def warning_with_fix(self) -> str:
         """The whole warning, without a full stop."""
-        return self.warning + ". Fix: " + self.fix + self.AFTERMATH
+        return self.exposure + ". Fix: " + self.fix + self.AFTERMATH
 
 
 @dataclass(frozen=True, slots=True)

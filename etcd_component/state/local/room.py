@@ -39,7 +39,7 @@ def require(files: StackFiles, states: int) -> None:
     """Raise ReportedError unless there is room for so many states."""
     if shortage := find_shortage(files, states):
         raise ReportedError(
-            shortage.problem + ". Fix: " + shortage.remedy + ", and repeat the command"
+            shortage.danger + ". Fix: " + shortage.remedy + ", and repeat the command"
         )
 
 

@@ -20,7 +20,7 @@ class Shortage:
     """The bytes that must be free."""
 
     @property
-    def problem(self) -> str:
+    def danger(self) -> Coded:
         """What is wrong, without a full stop."""
         return Coded(
             "no-room-for-state",

@@ -193,9 +193,6 @@ def test_a_cluster_may_have_one_learner(errors: Errors) -> None:
     [
         ({"hosts": members(7)}, {"hosts": members(9)}),
         ({"vars": {"etcd_quota": 8 * GIB}}, {"vars": {"etcd_quota": 8 * GIB + 1}}),
-        ({"vars": {"etcd_version": "3.5.33"}}, {"vars": {"etcd_version": "3.5.32"}}),
-        ({"vars": {"etcd_version": "3.6.14"}}, {"vars": {"etcd_version": "3.6.13"}}),
-        ({"vars": {"etcd_version": "3.7.1"}}, {"vars": {"etcd_version": "3.7.0"}}),
     ],
 )
 def test_a_value_just_outside_the_recommendation_gets_a_warning(

@@ -50,7 +50,7 @@ def without_code(trees):
 
     `PlanProblem.from_finding` has the code of the finding.
     """
-    declared = declared_as_coded(trees.values())
+    declared = declared_as_coded([*sources().values(), *trees.values()])
     return [
         f"{path}:{node.lineno}"
         for path, tree in trees.items()

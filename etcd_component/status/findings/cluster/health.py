@@ -77,7 +77,7 @@ REMOVED_ACCESS = FindingType(
     "removed-access",
     Section.OTHER,
     "A note: etcd has a user or role that the stack has removed. It was created again by hand, or"
-    " [a restore has kept it](../emergencies/restore.md#users-and-roles).",
+    " [a restore has kept it](../emergencies/restore.md#access-after-a-restore).",
     hidden_by=Condition.UPDATE,
 )
 

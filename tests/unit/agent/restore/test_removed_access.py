@@ -111,11 +111,11 @@ def test_a_login_that_can_write_a_scope_stays_while_patroni_may_need_it(chosen, 
 
 
 def test_a_user_without_a_password_is_not_patronis():
-    assert revival.decide(RULES, restored(ON_SCOPE, with_password=()), None) == Revival(OLD)
+    assert revival.decide(RULES, restored(ON_SCOPE, password_users=()), None) == Revival(OLD)
 
 
 def test_a_removed_role_stays_for_an_unmanaged_user_that_may_be_patronis():
-    data = restored(ON_SCOPE, users={"stranger": ["old"]}, with_password=["stranger"])
+    data = restored(ON_SCOPE, users={"stranger": ["old"]}, password_users=["stranger"])
     assert revival.decide(RULES, data, None).spared == Names(roles=("old",))
 
 

@@ -103,7 +103,7 @@ def test_a_member_without_data_gets_a_cure_that_works_in_half_an_upgrade(well, f
     assert (report.findings[0].steps, lost.steps[0]) == ((), edit)
 
 
-@pytest.mark.parametrize(("upgraded", "first"), [(1, "3.6.16"), (3, "3.6.14")])
+@pytest.mark.parametrize(("upgraded", "first"), [(1, "3.6.18"), (3, "3.6.14")])
 def test_an_update_whose_version_the_nodes_refuse_is_not_advised_again(well, upgraded, first):
     seen = during(well, Operation.DOWNGRADE, 1, 2, 3, version="3.5.35")
     report = analyze(with_status(seen, upgraded, version="3.7.3"))
