@@ -83,7 +83,6 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
         {},
     ),
     "--new-cluster": ("", "print a new cluster even if another tool's could be adopted", {}),
-    "--new-outputs": ("", "give up the shape that the outputs had in release 0.1", {}),
     "--no-ssh": ("", "do not inspect the nodes and the servers of clients", {}),
     "--node": ("ADDRESS", "a machine; repeat it for each", {"action": "append", "dest": "nodes"}),
     "--old": (

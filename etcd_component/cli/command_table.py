@@ -114,7 +114,7 @@ COMMANDS: Final = {
     ),
     "migrate": (
         "migrate.run",
-        "stack --new-outputs",
+        "stack",
         "save a state of release 0.1 and convert it; connects to no machine",
     ),
     "recover": (

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from etcd_component.advice.text import Text
-from etcd_component.model import EXTERNAL, Settings, deprecated, resource_names, resource_types
+from etcd_component.model import EXTERNAL, Settings, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent.command_line import command_line, with_sudo
 from etcd_component.render import csr
@@ -27,6 +27,10 @@ _Resource = dict[str, Any]
 _Options = Mapping[str, list[list[str]]]
 """The values of each occurrence of a flag, by its name."""
 
+_RELEASE: Final = "0.1"
+"""The value of the Stash `ready` from the conversion until an update has finished."""
+_KINDS: Final = {"plain": "generic"}
+"""A kind of client in release 0.1, and its current name."""
 _CLUSTER, _MONITOR = "etcd:index:Cluster", "etcd:index:Monitor"
 _TYPE: Final = re.compile(r"\betcd(?=:index:(Cluster|Monitor|Instance|Pki|Client|Safeguard)\b)")
 _COMMAND: Final = "command:remote:Command"
@@ -62,12 +66,7 @@ Without any script, a deletion would succeed and leave a member running.
 def is_pending(previous: LastUpdate, cluster: str) -> bool:
     """Return whether a cluster was converted, and no update of it has finished since."""
     ready = resource_names.record(cluster, "ready")
-    return previous.text_output(resource_types.STASH, ready, "input") == deprecated.RELEASE
-
-
-def has_former_outputs(previous: LastUpdate, cluster: str) -> bool:
-    """Return whether the outputs of a cluster have the shape of release 0.1."""
-    return bool(previous.text_output(resource_types.CLUSTER, cluster, deprecated.SHAPE))
+    return previous.text_output(resource_types.STASH, ready, "input") == _RELEASE
 
 
 def convert(deployment: Mapping[str, Any]) -> dict[str, Any]:
@@ -310,7 +309,7 @@ class _Conversion:
             "schema": SCHEMA,
             "roles": {name: _permissions(options) for name, options in declared("role")},
             "users": {name: [role for (role,) in each["role"]] for name, each in declared("user")},
-            "clients": {name: deprecated.KINDS.get(kind, kind) for name, kind in kinds.items()},
+            "clients": {name: _KINDS.get(kind, kind) for name, kind in kinds.items()},
             "backup": {},
         }
         options = self._options_output(urn)
@@ -320,7 +319,6 @@ class _Conversion:
             "endpoints": outputs.get("endpoints", []),
             "desired": desired,
             "options": options,
-            deprecated.SHAPE: deprecated.RELEASE,
         }
 
     def _options_output(self, root: str) -> dict[str, list[str]]:
@@ -350,7 +348,7 @@ class _Conversion:
             "protect": True,
             "dependencies": [urn for urn, root in self._own.items() if root in roots - {urn}],
         }
-        self._turn_into_stash(resource, deprecated.RELEASE, output=True)
+        self._turn_into_stash(resource, _RELEASE, output=True)
         return resource
 
 

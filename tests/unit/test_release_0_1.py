@@ -180,12 +180,12 @@ def test_command_saves_first_and_may_be_repeated(monkeypatch, tmp_path):
 
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(backend, "_pulumi", pulumi)
-    for new_outputs in (False, False, True, True):
-        migrate.run("test", new_outputs=new_outputs)
+    migrate.run("test")
+    migrate.run("test")
     (saved,) = tmp_path.iterdir()
     assert (json.loads(saved.read_text()), saved.stat().st_mode & 0o777) == (STATE, 0o600)
-    shapes = [release_0_1.has_former_outputs(last_update.parse(each), "etcd") for each in states]
-    assert shapes == [False, True, False]
+    pending = [release_0_1.is_pending(last_update.parse(each), "etcd") for each in states]
+    assert pending == [False, True]
 
 
 # ---- a node

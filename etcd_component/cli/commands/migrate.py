@@ -11,12 +11,11 @@ from etcd_component.cli import atomic_write, terminal
 from etcd_component.cli.commands.recover import recover
 from etcd_component.command_lines.stack_name import StackName
 from etcd_component.debug_log.errors import ignoring
-from etcd_component.model import deprecated, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend, formats, release_0_1
 
 
-def run(stack: str, *, new_outputs: bool) -> None:
+def run(stack: str) -> None:
     """Save the state and replace it, in one import. Raises ReportedError."""
     # `recover` raises UnknownFormat for a state of release 0.1. Ignore that error: by then
     # `recover` has already made sure that no run is active.
@@ -38,8 +37,6 @@ def run(stack: str, *, new_outputs: bool) -> None:
     else:
         formats.require_known(encrypted["deployment"])
         terminal.show(f"the stack {stack} has no state of release 0.1; nothing to convert")
-    if new_outputs:
-        _use_new_outputs(stack)
 
 
 def save(stack: str, state: Mapping[str, Any], before: str) -> Path:
@@ -57,12 +54,3 @@ def save(stack: str, state: Mapping[str, Any], before: str) -> Path:
             f"cannot save the state in {Path.cwd()}: {error.strerror}. No changes were made"
         ) from None
     return Path.cwd() / name
-
-
-def _use_new_outputs(stack: str) -> None:
-    state = backend.export_state(stack, secrets=False)
-    resources = state["deployment"].get("resources") or ()
-    clusters = (each for each in resources if each["type"] == resource_types.CLUSTER)
-    if [each for each in clusters if (each.get("outputs") or {}).pop(deprecated.SHAPE, None)]:
-        backend.import_state(stack, state)
-    terminal.show("after the next update, each output of clusters is a map by their names")

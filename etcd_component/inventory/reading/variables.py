@@ -19,10 +19,11 @@ from etcd_component.inventory.schema.parameters import (
     ANSIBLE_ALIASES,
     IGNORED,
     PARAMETERS,
+    RENAMED,
     RETIRED,
 )
 from etcd_component.inventory.values import Located, Uncut
-from etcd_component.model import Kind, deprecated
+from etcd_component.model import Kind
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, redact_key
 from etcd_component.text.words import join_words
 
@@ -32,8 +33,8 @@ Vars = Mapping[str, Located]
 SECTIONS: Final = ("hosts", "vars", "children")
 """The keys of a group."""
 GROUP_PRIORITY: Final = "ansible_group_priority"
-NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *deprecated.PARAMETERS])
-"""The names of all parameters, including Ansible's aliases and deprecated names."""
+NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *RENAMED])
+"""The names of all parameters, including Ansible's aliases and former names."""
 RESERVED: Final = NAMES - parameters.ADDED_LATER
 """The names that count as this program's parameters wherever they appear.
 
@@ -81,14 +82,13 @@ class VariableReader:
         self._is_tolerated = functools.cache(parameters.resembles_only_a_later_name)
 
     def read(self, prefix: str, body: Mapping[Any, Any]) -> dict[str, Located]:
-        """Return this program's variables by their current names. Locations begin with `prefix`."""
+        """Return this program's variables. Locations begin with `prefix`."""
         diagnostics = self._diagnostics
         vars_: dict[str, Located] = {}
         of_others: list[str] = []
-        for before, (key, written) in zip([None, *body], body.items(), strict=False):
-            location = prefix + redact_key(key, written, _SETTINGS)
+        for before, (key, value) in zip([None, *body], body.items(), strict=False):
+            location = prefix + redact_key(key, value, _SETTINGS)
             name = ANSIBLE_ALIASES.get(str(key), str(key))
-            name, value = deprecated.translate_variable(name, written, diagnostics.warn)
             if name in RETIRED:
                 diagnostics.warn(f"{name} is ignored: {RETIRED[name]}")
             elif name in vars_ and not agree(name, vars_[name].value, value):
@@ -109,7 +109,7 @@ class VariableReader:
             elif self._is_of_another_role(name, body):
                 of_others.append(location.removeprefix(prefix))
             elif invalid := self._check_name(name):
-                if self._is_strict and not self._is_tolerated(name):
+                if name in RENAMED or (self._is_strict and not self._is_tolerated(name)):
                     diagnostics.errors.append(invalid.at(location))
                 else:
                     diagnostics.warn(f"{location} is ignored: {invalid.problem}; {invalid.fix}")

@@ -140,6 +140,14 @@ RETIRED: Final = MappingProxyType(
 )
 """Former or internal parameters of Pigsty that are ignored with a warning, and the reason."""
 
+RENAMED: Final = MappingProxyType(
+    {"etcd_reseat": "etcd_rejoin", "etcd_undeclared_access": "etcd_unmanaged_access"}
+)
+"""The present name of each renamed parameter.
+
+A former name is an error even where unknown names are not, because its setting would be lost.
+"""
+
 _OTHER_ANSIBLE_VARIABLES: Final = frozenset(
     [
         "ansible_hostname",
@@ -194,7 +202,8 @@ def _has_our_prefix(name: str) -> bool:
 def suggestion_for(name: str) -> str | None:
     """Return the parameter that an unknown name may stand for."""
     typos_only = not _has_our_prefix(name)
-    return _IN_OTHER_ROLES.get(name) or closest(name, PARAMETERS, typos_only=typos_only)
+    known = RENAMED.get(name) or _IN_OTHER_ROLES.get(name)
+    return known or closest(name, PARAMETERS, typos_only=typos_only)
 
 
 def check_name(name: str) -> InvalidValue | None:
@@ -202,6 +211,8 @@ def check_name(name: str) -> InvalidValue | None:
 
     Return None for all other variables, because an inventory may hold those of other programs.
     """
+    if name in RENAMED:
+        return InvalidValue("this parameter was renamed", f"write {RENAMED[name]}")
     is_known = name in PARAMETERS or name in ANSIBLE_ALIASES or name in IGNORED or name in RETIRED
     if is_known or name in _OTHER_ANSIBLE_VARIABLES:
         return None

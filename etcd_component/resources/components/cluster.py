@@ -197,7 +197,6 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
         self, name: str, opts: pulumi.ResourceOptions | None, *, has_inputs: bool
     ) -> None:
         opts = prepare_options(self._run, resource_types.CLUSTER, name, opts, has_inputs=has_inputs)
-        self._previous = self._run.previous.cluster(name)
         self._is_retained = bool(opts.retain_on_delete)
         self._descendants: list[pulumi.Resource] = []
         opts = opts.merge(safeguard.collect(self._descendants))
@@ -263,8 +262,7 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
     def _read(self, attribute: str) -> Any:
         """Return the value of an `Attribute`, which `ClusterResources` has under the same name."""
         if attribute == "outputs":
-            outputs = {name: self._read(source) for name, source in OUTPUTS.items()}
-            return self._with_deprecated(outputs, self._previous)
+            return {name: self._read(source) for name, source in OUTPUTS.items()}
         children, get = self._resources, attrgetter(attribute)
         if isinstance(children, ClusterResources):
             return get(children)

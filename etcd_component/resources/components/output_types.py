@@ -7,7 +7,7 @@ Outputs in their place.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Generic, NotRequired, TypeAlias, TypedDict, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeAlias, TypedDict, TypeVar
 
 import pulumi
 
@@ -88,8 +88,6 @@ class _Exports(TypedDict):
     user_passwords: PasswordsOutput
     clients: BundlesOutput
     monitoring: DocumentOutput
-    etcdctl_env: NotRequired[pulumi.Output[str]]
-    """Only in a stack of release 0.1."""
 
 
 class ModelExports(_Exports):

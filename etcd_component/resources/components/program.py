@@ -17,7 +17,6 @@ from etcd_component.advice.text import Text
 from etcd_component.inventory import exposed_secrets, stack_file
 from etcd_component.inventory.plaintext_secrets import plaintext_warnings
 from etcd_component.inventory.stack_config import KEYS, NAMESPACE, GetSetting, with_configuration
-from etcd_component.model import deprecated
 from etcd_component.observe.pulumi_arguments import config_file, pulumi_arguments
 from etcd_component.resources import sdk
 from etcd_component.resources.components.stack_settings import stack_setting
@@ -99,9 +98,6 @@ class ReviewedStack:
                 " declare. Fix: create each component, and pass it to `finish`"
             )
         outputs = by_cluster(declared)
-        previous = run.current().previous
-        if any(previous.cluster(each.name).has_former_outputs for each in self.clusters):
-            outputs = deprecated.exports(outputs, display.warn)
         self._review.finish(clusters)
         if not sdk.is_mocked():  # Tests share one stack, which allows only one `pulumi.run`.
             sdk.wait_for([cluster.finished for cluster in clusters])

@@ -5,7 +5,7 @@ from typing import Any
 import pulumi
 
 from etcd_component.advice.terms import Terms
-from etcd_component.model import deprecated, resource_names
+from etcd_component.model import resource_names
 from etcd_component.plan.access.types import DisconnectPlan
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine.placeholders import mask, mask_derived
@@ -29,8 +29,6 @@ def recorded_outputs(children: ClusterResources, *, protect: bool, retain: bool)
     }
     if plan.disconnects != DisconnectPlan():
         outputs["disconnects"] = children.disconnects
-    if plan.previous.has_former_outputs:
-        outputs[deprecated.SHAPE] = deprecated.RELEASE
     if model.terms is Terms.ARGUMENTS:
         outputs["terms"] = model.terms.value
     return outputs

@@ -71,7 +71,6 @@ def cluster_record(state: LastUpdate, cluster: str, names: Sequence[str]) -> Clu
         proxy_login=_proxy_login(state, backup, present),
         terms=Terms.ARGUMENTS if outputs.get("terms") == Terms.ARGUMENTS.value else Terms.INVENTORY,
         is_migrating=release_0_1.is_pending(state, cluster),
-        has_former_outputs=release_0_1.has_former_outputs(state, cluster),
     )
     operations = under_way.operations(state, record, is_destroying=is_destroying)
     return replace(record, under_way=operations)

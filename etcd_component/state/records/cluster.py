@@ -90,8 +90,6 @@ class ClusterRecord:
     """
     is_migrating: bool = False
     """Whether the cluster was converted from release 0.1, and no update has finished since."""
-    has_former_outputs: bool = False
-    """Whether the cluster's outputs have the shape of release 0.1."""
 
     def instance(self, instance: str) -> InstanceRecord:
         """Return the record of an instance, which is empty if the instance is new."""

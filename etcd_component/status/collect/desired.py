@@ -139,8 +139,6 @@ class DesiredCluster:
     They are the machines that the state records as left behind and, once a restore has begun or
     finished, the instances that are marked lost.
     """
-    former_outputs: bool = False
-    """Whether `status --json` has the keys and values of release 0.1."""
     adopting: bool = False
     """Whether an update has begun to adopt the cluster, and the adoption has not finished."""
     is_auth_off: bool = False
@@ -306,7 +304,6 @@ def build_if_formed(record: ClusterRecord) -> DesiredCluster | None:
         pending_disconnects=record.access.disconnects.pending,
         restored=record.restored,
         restoring=record.restoring,
-        former_outputs=record.has_former_outputs,
         left_behind=(
             *(FormerMember(each.name, _require_declared(each).client_url) for each in lost),
             *(FormerMember(each.name, each.client_url) for each in record.left_behind),

@@ -10,7 +10,6 @@ from typing import Any
 from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Manual, Step
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, render
-from etcd_component.model import deprecated
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.values.sizes import format_size as size
@@ -224,10 +223,7 @@ def as_json(stack: str, reports: Sequence[Report], **counted: bool) -> dict[str,
     `counted` holds the arguments for `Report.exit_status`.
     """
     exits = [int(report.exit_status(**counted)) for report in reports]
-    clusters = [
-        (deprecated.status if each.cluster.former_outputs else dict)(_cluster_json(each, status))
-        for each, status in zip(reports, exits, strict=True)
-    ]
+    clusters = [_cluster_json(each, status) for each, status in zip(reports, exits, strict=True)]
     return {"stack": stack, "exit": max(exits), "clusters": clusters}
 
 
