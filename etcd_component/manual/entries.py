@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from etcd_component.manual import index, log_lines, pages, passages, topics, words
+from etcd_component.manual import index, log_lines, pages, passages, words
 from etcd_component.manual.pages import Page
 from etcd_component.manual.passages import Passage
 from etcd_component.manual.topics import ManualPlace
@@ -93,7 +93,7 @@ class SearchIndex:
 
 
 def _entries(searched: list[Page]) -> Iterator[ManualEntry]:
-    named, questions, links = topics.by_link(), defaultdict(list), defaultdict(list)
+    questions, links = defaultdict(list), defaultdict(list)
     for text, link in index.questions():
         questions[link].append(Passage(_LINK_MARKUP.sub("", text)))
         for part, target in _LINK_MARKUP.findall(text):
@@ -109,7 +109,7 @@ def _entries(searched: list[Page]) -> Iterator[ManualEntry]:
             yield ManualEntry(
                 place,
                 title=f"{page.title}: {section.title}" if place.anchor else page.title,
-                topics=frozenset(named[place.link]),
+                topics=frozenset([] if place.anchor else [page.topic]),
                 names=[headings[-1], *questions[place.link]],
                 context=headings[:-1] + questions[page.path],
                 links=links[place.link],

@@ -5,11 +5,10 @@ A topic is the name of a page or section, as in `etcd-cluster help PAGE/SECTION`
 
 import posixpath
 import re
-from collections import defaultdict
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
-from etcd_component.manual import former_pages, index, pages
+from etcd_component.manual import index, pages
 from etcd_component.manual.pages import Page
 
 
@@ -35,10 +34,6 @@ class ManualPlace:
         """The place's path in the repository, with its anchor."""
         return f"{self.page.path}#{self.anchor}" if self.anchor else self.page.path
 
-    def at(self, anchor: str) -> "ManualPlace":
-        """Return this section of the same page, or this place if the anchor is empty."""
-        return ManualPlace(self.page, anchor or self.anchor)
-
 
 def _places() -> dict[str, ManualPlace]:
     """Return the place of each part and of each page, by its topic."""
@@ -50,18 +45,8 @@ def _places() -> dict[str, ManualPlace]:
 
 
 def names() -> list[str]:
-    """Return the present and former topics that need no section."""
-    return [*(topic for topic in former_pages.TOPICS if "/" not in topic), *_places()]
-
-
-def by_link() -> defaultdict[str, list[str]]:
-    """Return the topics of each present page or section, by its link."""
-    found, places = defaultdict(list), _places()
-    for topic in names():
-        page, _, anchor = former_pages.current_topic(topic, "").partition("/")
-        if page in places:
-            found[places[page].at(anchor).link].append(topic)
-    return found
+    """Return the topics that need no section."""
+    return [*_places()]
 
 
 def from_link(link: str) -> str:
@@ -70,23 +55,11 @@ def from_link(link: str) -> str:
     return ManualPlace(Page(path), anchor).topic
 
 
-def _page_topic(name: str) -> str:
-    """Return the topic that a name, path or URL stands for; empty for an unknown folder."""
-    if (path := re.sub(r".*/(?=docs/)", "", name)) in pages.by_path():
-        return Page(path).topic
-    *folders, file = path.removeprefix("docs/").split("/")
-    if folders and folders[-1] not in {"..", *(page.part for page in pages.by_path().values())}:
-        return ""
-    topic = pages.anchor_of(file.removesuffix(".md"))
-    return folders[-1] if topic == "readme" and folders else topic
-
-
 def _place(name: str, anchor: str) -> ManualPlace | None:
-    page, _, anchor = former_pages.current_topic(
-        _page_topic(name), pages.anchor_of(anchor)
-    ).partition("/")
-    place = _places().get(page)
-    return place.at(anchor) if place else None
+    """Return a section of the page that has this topic, path or URL."""
+    page = pages.by_path().get(re.sub(r".*/(?=docs/)", "", name))
+    place = _places().get(page.topic if page else name.lower().removesuffix(".md"))
+    return ManualPlace(place.page, pages.anchor_of(anchor)) if place and anchor else place
 
 
 def _strip_punctuation(typed: str) -> str:
@@ -95,7 +68,7 @@ def _strip_punctuation(typed: str) -> str:
 
 
 def find(typed: str) -> ManualPlace | None:
-    """Return the place for a topic, or for a path that any release's messages print."""
+    """Return the place for a topic, or for the path or URL of a page."""
     typed = _strip_punctuation(typed)
     name, _, anchor = typed.partition("#")
     page, _, section = typed.rpartition("/")

@@ -119,7 +119,7 @@ def test_a_topic_is_the_first_hit_for_its_name(sections):
     """The command shows a topic without a search, and the site must agree with it."""
     searched = {each.place for each in sections.entries}
     places = {name: place for name in topics.names() if (place := topics.find(name)) in searched}
-    assert {"restore", "glossary"} <= places.keys()
+    assert "restore" in places
     assert {name: search(name, sections)[0].place for name in places} == places
 
 

@@ -1,9 +1,11 @@
 """Every page can be read with `etcd-cluster help`, and messages name pages in that way."""
 
 import re
+import subprocess
 
 import pytest
 
+from dev.released import COMMITS
 from etcd_component.cli.command_table import COMMANDS
 from etcd_component.cli.suggestions import TASKS
 from etcd_component.manual import index, pages, plain_text, topics
@@ -40,7 +42,7 @@ def test_every_topic_that_a_message_or_a_page_names_opens():
     assert [topic for topic in named if not opens(topic) and not definitions(topic)] == []
 
 
-def test_messages_name_present_topics():
+def test_messages_name_topics_and_not_paths():
     named = {*re.findall(r"etcd-cluster\s+help\s+([a-z][\w/-]*)", sources()), *TASKS}
     assert [each for each in named if not opens(each) or topics.find(each).topic != each] == []
 
@@ -58,3 +60,11 @@ def test_the_index_lists_each_page_once_in_the_part_of_its_folder():
     listed = [(part.topic, page.path) for part in index.parts() for page in part.pages]
     expected = {*pages.by_path().values()} - {*pages.general_pages()}
     assert sorted(listed) == sorted((page.part, page.path) for page in expected)
+
+
+@pytest.mark.parametrize("commit", COMMITS.values(), ids=COMMITS)
+def test_the_alert_rules_that_a_release_installed_link_to_their_runbooks(commit):
+    search = ["grep", "-hoE", r"docs/alerts\.md#\w+", commit, "--", "etcd_component/monitoring"]
+    links = subprocess.check_output(["git", "-C", ROOT, *search], text=True).split()
+    assert len(links) > 40
+    assert [link for link in links if not opens(link)] == []

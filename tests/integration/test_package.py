@@ -174,5 +174,5 @@ def test_the_package_has_the_manual_and_the_schemas(environment: Path, tmp_path:
         return subprocess.check_output(command, cwd=tmp_path, env={}, text=True)
 
     assert str(files) in shown()
-    assert "etcd_restore" in shown("docs/operations/restore.md")
+    assert "etcd_restore" in shown("docs/emergencies/restore.md")
     assert shown("stack.json") == (ROOT / "docs/schema/stack.json").read_text()

@@ -9,7 +9,7 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from etcd_component.manual import entries, former_pages, index, pages, topics
+from etcd_component.manual import entries, index, pages
 from etcd_component.manual.pages import ROOT
 from etcd_component.manual.search import search
 from tests.support.instructions.questions import FIRST, LOG_LINES, TYPOS, json_line
@@ -152,30 +152,11 @@ def test_a_diagram_shows_and_its_page_fits_a_phone(tab, name):
     assert tab.evaluate("document.documentElement.scrollWidth") <= PHONE["width"]
 
 
-@pytest.mark.parametrize(
-    "former",
-    [
-        "docs/zones.md",
-        "docs/zones.md#the-leaders-zone",
-        "docs/zones.html#the-leaders-zone",
-        "docs/reference/openssh.md#sudo-passwords",
-        "docs/emergencies/restore.md#take-a-machine-back",
-        "docs/emergencies/restore.html#take-a-machine-back",
-    ],
-)
-def test_a_link_of_a_released_message_leads_to_its_section(tab, former):
-    place = topics.find(former.replace(".html", ".md"))
-    tab.goto(former, wait_until="commit")
-    tab.wait_for_url(f"{html(place.page.path)}#{place.anchor}")
+@pytest.mark.parametrize("anchor", ["etcdnoleader", "etcdseatlost"])
+def test_the_link_of_an_alert_leads_to_its_runbook(tab, anchor):
+    tab.goto(f"docs/alerts.md#{anchor}", wait_until="commit")
+    tab.wait_for_url(f"docs/alerts.html#{anchor}")
     assert tab.locator(":target").count() == 1
-
-
-def test_each_former_path_is_forwarded(site):
-    for path in former_pages.PATHS:
-        for file in (site / html(path), site / path / "index.html"):
-            targets = re.findall(r'"([\w./-]+\.html)', file.read_text())
-            found = {(file.parent / target).resolve(strict=True) for target in targets}
-            assert site / html(topics.find(path).page.path) in found
 
 
 def test_the_paths_and_anchors_of_the_repository_exist(site):

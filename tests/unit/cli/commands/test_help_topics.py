@@ -5,7 +5,7 @@ import re
 import pytest
 
 from etcd_component.cli.main import main
-from etcd_component.manual import former_pages, pages
+from etcd_component.manual import pages
 
 COMMAND = "etcdctl " + "--long-flag " * 10 + "end"
 FILES = {
@@ -59,11 +59,6 @@ See [disks](disks.md#limits), [the schema](../schema/stack.json) and [etcd](http
 """,
     "docs/schema/stack.json": '{"type": "object"}\n',
 }
-FORMER = {
-    "quota": "space",
-    "quota/cure": "space/a-full-database",
-    "merged": "space/a-full-database",
-}
 
 
 @pytest.fixture
@@ -74,7 +69,6 @@ def shown(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(pages, "ROOT", tmp_path)
     monkeypatch.setattr(pages, "by_path", pages.by_path.__wrapped__)
     monkeypatch.setattr(pages, "attachments", pages.attachments.__wrapped__)
-    monkeypatch.setattr(former_pages, "TOPICS", FORMER)
     monkeypatch.setenv("COLUMNS", "80")
 
     def run(*words, status=0):
@@ -90,14 +84,12 @@ def test_topics_are_listed_in_the_order_of_the_index(shown):
     assert listed == ["first", "space", "disks", "readme", "index", "changelog"]
 
 
-@pytest.mark.parametrize("typed", ["care", "docs/care/README.md"])
-def test_a_part_is_its_section_of_the_index(shown, typed):
-    assert shown(typed) == shown("index/care")
+def test_a_part_is_its_section_of_the_index(shown):
+    assert shown("care") == shown("index/care")
 
 
 @pytest.mark.parametrize(
-    "typed",
-    ["Space", "care/space", "space.md", "./docs/care/space.md", "(docs/quota.md).", "quota"],
+    "typed", ["Space", "space.md", "./docs/care/space.md", "(docs/care/space.md)."]
 )
 def test_a_page_by_its_names(shown, typed):
     assert shown(typed).startswith("Space\n=====\n")
@@ -109,12 +101,8 @@ def test_a_page_by_its_names(shown, typed):
         "space/a-full-database",
         "space#a-full-database",
         "A full database",
-        "merged",
-        "merged/a-full-database",
-        "docs/care/merged.md",
-        "docs/quota.md#cure",
-        "docs/quota.md#a-full-database",
-        "https://git.example.com/etcd/blob/main/docs/quota.md#cure",
+        "docs/care/space.md#a-full-database",
+        "https://git.example.com/etcd/blob/main/docs/care/space.md#a-full-database",
     ],
 )
 def test_a_section_comes_with_its_subsections_and_its_code_unchanged(shown, typed):
