@@ -241,11 +241,6 @@ COMMANDS = {
         "the databases of all members, as JSON, for `etcd-cluster defrag`",
         limit=0,
     ),
-    "reserve": Subcommand(
-        "defrag.on_request:reserve",
-        "print this node's clock, for callers of release 0.4; `defrag` needs no reservation",
-        locks=(),
-    ),
     "defrag": Subcommand(
         "defrag.on_request:defragment",
         "defragment the member in its turn (credentials on stdin), for `etcd-cluster defrag`",

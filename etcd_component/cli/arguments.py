@@ -142,12 +142,6 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
 }
 # fmt: on
 
-_ABBREVIATED: Final = {"--fail-on-postgres": "--fail-on-"}
-"""The longest ambiguous abbreviation that still selects each of these flags.
-
-A newer flag has the same prefix, so argparse would otherwise reject abbreviations that used to
-work.
-"""
 _STATUSES: Final = {
     "status": (
         "healthy, no drift",
@@ -276,10 +270,7 @@ def command_parser(name: str) -> _Parser:
     for argument in (*arguments.split(), "-v"):
         value, text, more = ARGUMENTS[argument]
         more = more | ({"metavar": value} if value else {"action": "store_true"})
-        action = parser.add_argument(argument, help=text, **more)
-        if shared := _ABBREVIATED.get(argument):
-            prefixes = (shared[:end] for end in range(len("--f"), len(shared) + 1))
-            parser.add_argument(*prefixes, help=argparse.SUPPRESS, **more | {"dest": action.dest})
+        parser.add_argument(argument, help=text, **more)
     return parser
 
 

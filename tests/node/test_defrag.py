@@ -144,10 +144,6 @@ def test_a_single_member_names_what_fills_it_and_compacts_if_asked(
     assert members.get(1, "/small/key") == "1"
     assert len(defragmentations(members, 1)) == 2
 
-    clock = json.loads(on_request(members, 1, "reserve").splitlines()[0])["reserved"]
-    reserved = ["--reserved", members.member_id(1), "--reserved-until", str(int(clock) + 20)]
-    assert "reclaimed" in on_request(members, 1, "defrag", *reserved)
-
     members.run(1, "defrag-config", "--remove")
     places = "/etc/systemd/system /etc/etcd /var/lib"
     assert members.shell(1, f"find {places} -name '*defrag*'") == ""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import time
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
@@ -28,7 +27,7 @@ def _job(run: Run) -> DefragJob:
 
 
 def space(run: Run) -> None:
-    """Print the activity of all members, their peer URLs, the time and NOSPACE as JSON."""
+    """Print the activity of all members, their peer URLs and NOSPACE as JSON."""
     job = _job(run)
     seen = job.await_voters()
     urls = [member.peer_url for member in job.members]
@@ -36,16 +35,7 @@ def space(run: Run) -> None:
     with contextlib.suppress(ApiError):
         has_alarm = member_space.has_alarm(job.client, job.own.client_url)
     members = [encode_member(each) for each in seen]
-    clock = int(time.time())  # `etcd-cluster defrag` of earlier releases reads this field.
-    print_json({"space": members, "peer_urls": urls, "clock": clock, "has_alarm": has_alarm})
-
-
-def reserve(_run: Run) -> None:
-    """Print the answer that the command line of release 0.4 expects, and reserve nothing.
-
-    The command `defrag` takes the cluster-wide lock itself.
-    """
-    print_json({"reserved": time.monotonic()})
+    print_json({"space": members, "peer_urls": urls, "has_alarm": has_alarm})
 
 
 def defragment(run: Run[DefragOptions]) -> None:

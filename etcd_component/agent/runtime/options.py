@@ -259,8 +259,6 @@ class DefragOptions(NodeOptions):
     """The options of `defrag`."""
 
     compact_to: Annotated[int, "first drop the history before this revision"] = 0
-    reserved: Annotated[tuple[str, ...], "accepted for callers of release 0.4; has no effect"] = ()
-    reserved_until: Annotated[int, "accepted for callers of release 0.4; has no effect"] = 0
     by_restart: Annotated[bool, "restart the member for it, so that clients use the others"] = False
 
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 _WITHOUT_DATA = {
     # A member without its disk can still leave, and its node can still act for the cluster.
-    *("leave", "removal-check", "remove-member", "disarm", "reserve", "place-leader"),
+    *("leave", "removal-check", "remove-member", "disarm", "place-leader"),
     *("access", "declare", "drop-role", "drop-user", "backup-first"),
     *("hold", "outdated-logins", "interim-users", "retire", "release"),
     *("tls", "backup-verify"),

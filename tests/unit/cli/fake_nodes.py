@@ -28,7 +28,7 @@ class Nodes:
 
     def space(self):
         members = [encode_member(each) for each in self.members.values()]
-        found = {"space": members, "peer_urls": [""] * len(members), "clock": 0}
+        found = {"space": members, "peer_urls": [""] * len(members)}
         return json.dumps(found | {"has_alarm": self.has_alarm})
 
     def run_agent(self, _node, words, _seconds, stdin):

@@ -50,11 +50,6 @@ def test_each_command_that_logs_in_takes_the_flag():
     }
 
 
-def test_released_abbreviations_keep_their_meaning():
-    assert arguments.parse(["destroy", "--a", "-K"])["everything"]
-    assert arguments.parse(["status", "-K", "--a"])["all_scopes"]
-
-
 @pytest.mark.parametrize(
     ("words", "error"),
     [("up --ask-become-pass", "mean -K?"), ("init -K --files-only", "takes no -K")],

@@ -6,7 +6,6 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.cli import arguments
 from etcd_component.cli.commands import status as command
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.diagnosis.rejections import LOGIN, Rejection
@@ -99,16 +98,6 @@ def test_the_json_has_the_exit_status_of_the_command(seen, monkeypatch, capsys, 
 def test_a_lost_quorum_keeps_its_exit_status(seen):
     result = report(off(seen, 1, 2, 3), server(outdated=(FILE,)))
     assert result.exit_status(fail_on_clients=True) == 2
-
-
-def test_the_abbreviations_of_the_older_flag_keep_their_meaning():
-    def parsed(*flag):
-        found = arguments.parse(["status", *flag])
-        return found["fail_on_postgres"], found["fail_on_clients"]
-
-    assert {parsed("--fail-on-postgres"[:end]) for end in range(3, 19)} == {(True, False)}
-    assert (parsed(), parsed("--fail-on-c")) == ((False, False), (False, True))
-    assert "--fail," not in arguments.command_parser("status").format_help()
 
 
 def test_a_rejected_patroni_counts_without_hosts(seen):

@@ -67,12 +67,6 @@ def test_the_alarms_of_members_with_room_are_disarmed(node, sweep):
     assert sweep(node, node.command(f"disarm {OURS}"))["etcd alarms"] == []
 
 
-@pytest.mark.parametrize(
-    "word",
-    [
-        pytest.param("space", marks=pytest.mark.sweeps("etcd-node space")),
-        pytest.param("reserve", marks=pytest.mark.sweeps("etcd-node reserve")),
-    ],
-)
-def test_the_members_are_surveyed(node, full, changes_nothing, word):
-    changes_nothing(node, node.command(f"{word} {OURS}"))
+@pytest.mark.sweeps("etcd-node space")
+def test_the_members_are_surveyed(node, full, changes_nothing):
+    changes_nothing(node, node.command(f"space {OURS}"))
