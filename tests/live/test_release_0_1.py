@@ -13,6 +13,7 @@ from dev.nodes.inspection import FIRST, journal, processes, shell, traces
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.release import record
+from tests.support.instructions.renames import follow_renames
 
 pytestmark = pytest.mark.feature("release-0.1")
 
@@ -42,12 +43,11 @@ def test_stack_of_release_0_1_is_continued_whole(  # noqa: PLR0915 - one story
         old.client("app", tmp_path / directory)
         return EtcdctlClient(old.shell_variables(f". {tmp_path / directory}/etcdctl.env"), etcdctl)
 
-    def identity():
-        outputs = stack.state().outputs
+    def identity(output):
         served = [served_certificate(lab.address(position)) for position in range(3)]
-        app = {key: outputs["clients"]["app"][key] for key in ("cert", "key", "password", "kind")}
+        app = {key: output("clients")["app"][key] for key in ("cert", "key", "password")}
         ids = {name: member["ID"] for name, member in root.members().items()}
-        return [outputs[name] for name in KEPT], served, app, ids
+        return [output(name) for name in KEPT], served, app, ids
 
     def starts():
         for at in range(3):
@@ -66,7 +66,7 @@ def test_stack_of_release_0_1_is_continued_whole(  # noqa: PLR0915 - one story
     former = stack.state().outputs
     root = EtcdctlClient(stack.shell_variables(former["etcdctl_env"]), etcdctl)
     cluster_id = root.assert_one_healthy_cluster(*names(1, 2, 3))
-    before, started, running = identity(), starts(), processes(lab, 3)
+    before, started, running = identity(former.__getitem__), starts(), processes(lab, 3)
     inodes = "ls -id /var/lib/etcd-monitor/data /var/lib/etcd-monitor/indexdb"
     metrics = shell(lab, MONITOR, inodes)
 
@@ -78,23 +78,24 @@ def test_stack_of_release_0_1_is_continued_whole(  # noqa: PLR0915 - one story
     resources = stack.pulumi("stack", "export").text.count('"urn"')
     assert stack.destroy(check=False).status != 0
     assert stack.pulumi("stack", "export").text.count('"urn"') == resources
+    unchanged = stack.config
+    refusal = stack.preview(check=False)
+    assert refusal.status != 0
+    renamed = follow_renames(unchanged["inventory"], refusal.text)
+    stack.write(unchanged | {"inventory": renamed})
     preview = stack.preview()
     assert not {"delete", "replace"} & preview.changed.keys(), preview.text
     assert "get a new systemd unit and restart one after another. The files" in preview.text
     assert processes(lab, 3) == running
 
-    update = stack.up()
+    stack.up()
 
-    assert "etcd_undeclared_access is deprecated" in update.text
-    assert identity() == before
+    assert identity(stack.output) == before
     assert starts() == [count + 1 for count in started]
     assert root.assert_one_healthy_cluster(*names(1, 2, 3)) == cluster_id
     assert app("get", "/app/before", "--print-value-only") == "1"
     assert revoked.run("--dial-timeout=1s", "--command-timeout=1s", "get", "/app/a").returncode
-    outputs = stack.state().outputs
-    assert outputs.keys() >= former.keys()
-    assert outputs["monitoring"].keys() >= former["monitoring"].keys()
-    assert stack.shell_variables(outputs["etcdctl_env"]) == root.environment
+    assert stack.output("clients")["app"]["kind"] == "generic"
     assert shell(lab, MONITOR, inodes) == metrics
     MonitorClient.of(stack).await_series(
         'sum(up{job="etcd"})', lambda series: [*series.values()] == [3]
@@ -103,7 +104,7 @@ def test_stack_of_release_0_1_is_continued_whole(  # noqa: PLR0915 - one story
     assert (second.changed, "No changes to members" in second.text) == ({}, True), second.text
     status = stack.status("--json")
     assert status.status == 0, status.text
-    assert json.loads(status.text)["clusters"][0]["voters_well"] == 3
+    assert json.loads(status.text)["clusters"][0]["healthy_voters"] == 3
 
     # A colleague runs the former release once more, or has the former state.
     deletions = {
@@ -114,12 +115,12 @@ def test_stack_of_release_0_1_is_continued_whole(  # noqa: PLR0915 - one story
     assert len(deletions) == 4
     for script, number in deletions.items():
         assert lab.exec(number, "sh", "-c", script, check=False).returncode == 1
+    stack.write(unchanged)
     assert "another stack" in old.up(check=False).text
-    assert identity()[1] == before[1]
-    stack.action("migrate", "--new-outputs")
+    assert [served_certificate(lab.address(position)) for position in range(3)] == before[1]
+    stack.action("migrate")
 
-    settings = SETTINGS | {"etcd_clients": RENEWED, "etcd_root_password_generation": 2}
-    write_hosts(stack, lab, {1: {}, 2: {}}, **settings | {"etcd_users": {}})
+    write_hosts(stack, lab, {1: {}, 2: {}}, **renamed["etcd"]["vars"] | {"etcd_users": {}})
     stack.up()
     root = EtcdctlClient(stack.login(), etcdctl)
     assert root.assert_one_healthy_cluster(*names(1, 2)) == cluster_id

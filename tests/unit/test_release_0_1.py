@@ -90,6 +90,18 @@ def test_what_was_applied_is_known(previous, model):
     assert record_of(previous).declared["clients"] == {"app": "generic"}
 
 
+def test_the_renames_that_the_errors_give_keep_the_settings(model):
+    (client,) = model.settings.clients
+    assert (model.settings.unmanaged_access, client.kind) == ("remove", "generic")
+
+
+def test_the_mark_of_former_outputs_in_a_migrated_state_is_ignored(previous):
+    deployment = release_0_1.convert(former())
+    named(deployment, "etcd", resource_types.CLUSTER)["outputs"]["outputs_of"] = "0.1"
+    formats.require_known(deployment)
+    assert record_of(last_update.parse({"deployment": deployment})) == record_of(previous)
+
+
 def test_passwords_stay_and_stay_secret(previous):
     for name in ("etcd-root-password-2", "etcd-password-reader-1", "monitor-password"):
         assert f"of {name}" in str(previous.output(resource_types.STASH, name, "output"))

@@ -1,6 +1,7 @@
 """Declares the fields of roles, users and clients. `declarations` explains the format."""
 
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Any, Final, get_args
 
 from etcd_component.inventory.schema import delivery_fields
@@ -8,9 +9,19 @@ from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.declarations import Declaration, with_defaults
 from etcd_component.inventory.schema.value_types import choice, integer
 from etcd_component.model import Client, Kind
+from etcd_component.model.errors import InvalidValue
 from etcd_component.model.rbac import LoginMethod, PermissionType
 
 _ACCESS: Final = choice(*get_args(PermissionType))
+_KIND: Final = choice(*get_args(Kind))
+
+
+def _read_kind(value: Any) -> Any:
+    # The usual error lists all kinds, and would leave the user of release 0.1 to guess.
+    if value == "plain":
+        raise InvalidValue("this kind was renamed", "write generic")
+    return _KIND.read(value)
+
 
 PASSWORD_FIELDS: Final = with_defaults(
     Client,
@@ -53,7 +64,7 @@ CLIENT_FIELDS: Final = with_defaults(
     Client,
     Declaration(
         "kind",
-        choice(*get_args(Kind)),
+        replace(_KIND, read=_read_kind),
         "Required. `patroni` reads and writes its prefix, `vip-manager` reads one key, `generic`"
         " has `permission` for its prefix,"
         " [`kubernetes`](../clients/certificate-logins.md#kubernetes) has the role `root`.",

@@ -8,9 +8,10 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from etcd_component.model import Monitor, resource_names
+from etcd_component.model import InvalidInventory, Monitor, resource_names
 from etcd_component.state import last_update, release_0_1
 from etcd_component.state.values import as_secret, is_secret
+from tests.support.instructions.renames import follow_renames
 from tests.unit.helpers.program.recording import node
 
 RELEASED = Path(__file__).parents[3] / "released"
@@ -56,6 +57,10 @@ def previous():
 
 @pytest.fixture
 def model(read):
+    """The cluster of the stored inventory, after the renames that its errors give."""
+    with pytest.raises(InvalidInventory) as refusal:
+        read(INVENTORY)
+    renamed = follow_renames(INVENTORY, str(refusal.value))
     # In that stack, the monitor opened this port.
-    (cluster,), _ = read(INVENTORY | {"all": {"vars": {"etcd_exporter_port": 2381}}})
+    (cluster,), _ = read(renamed | {"all": {"vars": {"etcd_exporter_port": 2381}}})
     return cluster
