@@ -19,7 +19,7 @@ from etcd_component.inventory.building import (
 )
 from etcd_component.inventory.checks import trusted_cas
 from etcd_component.inventory.reading.groups import Group, Host
-from etcd_component.inventory.reading.variables import Vars, agree, report_unusable
+from etcd_component.inventory.reading.variables import Vars, agree
 from etcd_component.inventory.schema import parameters
 from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.login_fields import LOGIN
@@ -158,11 +158,10 @@ def _check_levels(group: Group, diagnostics: Diagnostics) -> None:
             if level_of(name) is not Level.CLUSTER:
                 continue
             if name not in group.vars or not agree(name, group.vars[name].value, located.value):
-                report_unusable(
-                    located,
+                diagnostics.error(
+                    located.location,
                     f"{name} is set for one host, but applies to the whole cluster",
                     f"move it to {group.location}.vars",
-                    diagnostics,
                 )
 
 

@@ -49,16 +49,8 @@ def read_client(name: str, located: Located, diagnostics: Diagnostics) -> Client
     """Read an entry of `etcd_clients`. Raises InvalidValue or AlreadyReportedError."""
     written = located.value.get("kind") if isinstance(located.value, Mapping) else None
     is_for_patroni = any(is_spelling_of(written, each) for each in _OF_PATRONI)
-    # Release 0.4 accepted any prefix if the kind was spelt like `Patroni`, so in that case an
-    # invalid prefix gets only a warning.
-    is_lenient = written not in _OF_PATRONI and str(written).strip().lower() in _OF_PATRONI
-    declared = _PATRONI_FIELDS if is_for_patroni and not is_lenient else access_fields.OF_CLIENT
+    declared = _PATRONI_FIELDS if is_for_patroni else access_fields.OF_CLIENT
     fields = read_fields(located, declared, diagnostics)
-    if is_lenient and "prefix" in fields:
-        try:
-            rbac.directory(fields["prefix"])
-        except InvalidValue as invalid:
-            diagnostics.warn(str(invalid.at(f"{located.location}.prefix")))
     kind: Kind = pop_required(
         "kind", located, fields, "write kind: patroni, vip-manager, kubernetes or generic"
     )

@@ -9,7 +9,7 @@ from typing import Any
 
 from etcd_component.advice.text import Text
 from etcd_component.inventory.building import options
-from etcd_component.inventory.reading.variables import Vars, report_unusable
+from etcd_component.inventory.reading.variables import Vars
 from etcd_component.inventory.schema.declarations import Parameter
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.model.errors import Diagnostics, InvalidValue
@@ -60,7 +60,7 @@ def pop_options(
         try:
             option = as_option(row, values.pop(row.field), minor)
         except InvalidValue as invalid:
-            report_unusable(vars_[row.name], invalid.problem, invalid.fix, diagnostics)
+            diagnostics.error(vars_[row.name].location, invalid.problem, invalid.fix)
             continue
         ((key, value),) = options.with_single_gates(option).items()
         if key not in existing:
@@ -71,7 +71,7 @@ def pop_options(
                 location=vars_["etcd_options"].location,
                 key=key,
             )
-            report_unusable(vars_[row.name], problem, "keep only one of them", diagnostics)
+            diagnostics.error(vars_[row.name].location, problem, "keep only one of them")
     return added
 
 

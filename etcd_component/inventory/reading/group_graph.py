@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory.reading import host_ranges, variables
-from etcd_component.inventory.reading.variables import SECTIONS, Vars, reserved_in
+from etcd_component.inventory.reading.variables import SECTIONS, Vars, parameters_in
 from etcd_component.inventory.values import Located, kind
 from etcd_component.model.errors import ConfigurationError, Diagnostics, redact_key
 
@@ -115,15 +115,11 @@ class Graph:
         """
         keys = [*map(str, body)] if isinstance(body, Mapping) else []
         is_host = "etcd_seq" in keys
-        # Decide which names count as a misplaced parameter. A host in an existing inventory may
-        # have the name of a parameter that a later release added. So compare a host that has
-        # variables only with `RESERVED`, which omits those newer names.
-        names = variables.RESERVED if role == "host" and keys else variables.NAMES
-        if name in names and body not in (None, {}) and variables.NAMES.isdisjoint(keys):
+        if name in variables.NAMES and body not in (None, {}) and variables.NAMES.isdisjoint(keys):
             fix = "move it below the vars of a group, or indent it below a host"
-        elif name in SECTIONS and not is_host and (role == "group" or reserved_in(body)):
+        elif name in SECTIONS and not is_host and (role == "group" or any(parameters_in(body))):
             fix = "indent it like the other keys of its group: hosts, vars and children"
-        elif role == "host" and isinstance(body, Mapping) and reserved_in(body.get("hosts")):
+        elif role == "host" and isinstance(body, Mapping) and any(parameters_in(body.get("hosts"))):
             fix = "it is a group; move it below children, or to the top level"
         else:
             return False

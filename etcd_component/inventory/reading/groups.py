@@ -267,12 +267,11 @@ class _Clusters:
             if name in inherited:
                 by_location.pop(inherited[name].location, None)
             for located in by_location.values():
-                variables.report_unusable(
-                    located,
+                self._diagnostics.error(
+                    located.location,
                     f"{name} applies to a whole cluster, but this group has only some hosts of"
                     f" {node.location}",
                     f"move it to {node.location}.vars",
-                    self._diagnostics,
                 )
         return {**_common_cluster_vars(hosts), **vars_}
 
@@ -404,7 +403,7 @@ class _Clusters:
                 if located.location not in reported:
                     reported.add(located.location)
                     fix = "move it to the line with the etcd_seq"
-                    variables.report_unusable(located, f"{name} {problem}", fix, self._diagnostics)
+                    self._diagnostics.error(located.location, f"{name} {problem}", fix)
 
     def _report_outsiders(self, members: Mapping[str, object]) -> None:
         """Warn of hosts that are in a child group of a cluster's group, but are not members.

@@ -10,7 +10,6 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, get_args
 
-from etcd_component.advice.text import Text
 from etcd_component.debug_log.errors import expecting
 from etcd_component.inventory import stack_config
 from etcd_component.inventory.building import defrag
@@ -35,12 +34,6 @@ SECTIONS: Final = ("hosts", "vars", "children")
 GROUP_PRIORITY: Final = "ansible_group_priority"
 NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *RENAMED])
 """The names of all parameters, including Ansible's aliases and former names."""
-RESERVED: Final = NAMES - parameters.ADDED_LATER
-"""The names that count as this program's parameters wherever they appear.
-
-The parameters added since release 0.3 are left out, because an existing inventory may use those
-names for another Ansible role.
-"""
 _READ: Final = frozenset([*NAMES, *SECTIONS, GROUP_PRIORITY])
 _SETTINGS: Final = frozenset(key for key in stack_config.KEYS if not key.islower())
 _IN_KEY: Final = re.compile(r"[^A-Za-z0-9_]*([a-z0-9_]+)(?:[^A-Za-z0-9_.-].*)?", re.DOTALL)
@@ -69,7 +62,7 @@ _BELONGS_TO: Final[Mapping[str, Callable[[str, Any], bool]]] = {
 class VariableReader:
     """Reads the variables of one load.
 
-    Misspelt names are errors, or warnings without `is_strict`.
+    Misspelt names are errors, or warnings without `is_strict`. Former names are always errors.
     """
 
     def __init__(self, diagnostics: Diagnostics, *, is_strict: bool = True) -> None:
@@ -79,7 +72,6 @@ class VariableReader:
         # `ansible_password:secret` can hold a secret.
         self._check_name = functools.cache(parameters.check_name)
         self._suggestion_for = functools.cache(parameters.suggestion_for)
-        self._is_tolerated = functools.cache(parameters.resembles_only_a_later_name)
 
     def read(self, prefix: str, body: Mapping[Any, Any]) -> dict[str, Located]:
         """Return this program's variables. Locations begin with `prefix`."""
@@ -109,7 +101,7 @@ class VariableReader:
             elif self._is_of_another_role(name, body):
                 of_others.append(location.removeprefix(prefix))
             elif invalid := self._check_name(name):
-                if name in RENAMED or (self._is_strict and not self._is_tolerated(name)):
+                if self._is_strict or name in RENAMED:
                     diagnostics.errors.append(invalid.at(location))
                 else:
                     diagnostics.warn(f"{location} is ignored: {invalid.problem}; {invalid.fix}")
@@ -196,32 +188,12 @@ def parameters_in(value: Any) -> Iterator[str]:
         yield from (name for name in _IN_TEXT.findall(value) if name in NAMES)
 
 
-def reserved_in(value: Any) -> frozenset[str]:
-    """Return the parameters set inside a value that no other role can own."""
-    return RESERVED.intersection(parameters_in(value))
-
-
-def report_unusable(located: Located, problem: str, fix: str, diagnostics: Diagnostics) -> None:
-    """Report an unusable variable as an error, or as a warning if another role may own it."""
-    if not located.may_be_foreign:
-        diagnostics.error(located.location, problem, fix)
-        return
-    diagnostics.warn(
-        Text(
-            "{location} is ignored: {problem}. Unless it is a variable of another role, {fix}",
-            location=located.location,
-            problem=problem,
-            fix=fix,
-        )
-    )
-
-
 def report_misplaced(error: ConfigurationError, value: Any, diagnostics: Diagnostics) -> None:
     """Report `error`, but only as a warning if `value` has no parameter of etcd.
 
     A misplaced login variable may be meant for the hosts of other programs.
     """
-    if any(name.startswith("etcd_") for name in reserved_in(value)):
+    if any(name.startswith("etcd_") for name in parameters_in(value)):
         diagnostics.errors.append(error)
     else:
         diagnostics.warn(str(error))

@@ -180,10 +180,10 @@ class VarsFolders:
             body = self._parse(path, content)
         except InvalidInventory as invalid:
             names = _PARAMETER.findall(content)
-            if self._budget.is_exceeded or not variables.RESERVED.isdisjoint(names):
+            if self._budget.is_exceeded or not variables.NAMES.isdisjoint(names):
                 raise
-            # The invalid file names no `etcd_*` parameter that is certainly ours, so it is probably
-            # for other programs. Skip it with a warning.
+            # The invalid file names no `etcd_*` parameter, so it is probably for other programs.
+            # Skip it with a warning.
             unread.append(f"{invalid.errors[0]}. The file is not read")
             return {}
         vars_ = self._variables.read(f"{path}: ", body)
@@ -193,14 +193,6 @@ class VarsFolders:
             except InvalidValue as invalid:
                 # Only warn, because the stack's settings or ~/.ssh/config may provide the login.
                 unread.append(f"{vars_.pop(name).location} is ignored: {invalid.problem}")
-        for name in vars_.keys() & parameters.ADDED_LATER:
-            vars_[name] = replace(vars_[name], may_be_foreign=True)
-            try:
-                parameters.read(parameters.PARAMETERS[name], vars_[name].value)
-            except InvalidValue as invalid:
-                # Drop the value here, so that it cannot override a usable value from another place.
-                unusable = vars_.pop(name)
-                variables.report_unusable(unusable, invalid.problem, invalid.fix, self._diagnostics)
         return vars_
 
     def _parse(self, path: Path, content: str) -> dict[str, Any]:

@@ -23,18 +23,6 @@ PARAMETERS: Final = MappingProxyType(
 )
 """All parameters by name."""
 
-ADDED_LATER: Final = frozenset({
-    *("etcd_zone", "etcd_leader_zone", "etcd_cert_logins", "etcd_accept_demotion"),
-    *("etcd_proxy", "etcd_proxy_login", "etcd_no_proxy"),
-    *(name for name, parameter in PARAMETERS.items() if parameter.is_promoted),
-})  # fmt: skip
-"""The parameters added since release 0.3, the first to read `group_vars` and `host_vars`.
-
-In some places, such as those folders, an unknown name is not an error. An existing inventory may
-therefore use one of these names there for another Ansible role. To keep that inventory working,
-these names must not cause an error in such places.
-"""
-
 ANSIBLE_ALIASES: Final = MappingProxyType(
     {
         "ansible_ssh_host": "ansible_host",
@@ -148,15 +136,17 @@ RENAMED: Final = MappingProxyType(
 A former name is an error even where unknown names are not, because its setting would be lost.
 """
 
-_OTHER_ANSIBLE_VARIABLES: Final = frozenset(
+_LOOKALIKES: Final = frozenset(
     [
         "ansible_hostname",
         "ansible_user_id",
         "ansible_user_dir",
         "ansible_fqdn",
+        "ec2_zone",
+        "env_no_proxy",
     ]
 )
-"""Ansible's own variables that resemble parameters, and must not be reported as misspelt."""
+"""Variables of Ansible and of playbooks that resemble parameters, but are not misspelt."""
 
 _BEGINNINGS: Final = (*{start for name in PARAMETERS for start in (name[0], name[1::-1])},)
 """How a misspelt parameter may begin: with the right first letter, or the first two swapped."""
@@ -185,16 +175,6 @@ def is_for_another_role(name: str, siblings: Container[Any]) -> bool:
     return is_translated or name in _ONLY_IN_OTHER_ROLES
 
 
-def resembles_only_a_later_name(name: str) -> bool:
-    """Return whether a name lacks `etcd_` and resembles no parameter outside `ADDED_LATER`.
-
-    For example, `check_name` takes `ec2_zone` for a misspelt `etcd_zone`. Earlier releases accepted
-    such a name, so the caller only warns.
-    """
-    earlier = PARAMETERS.keys() - ADDED_LATER
-    return not (_has_our_prefix(name) or closest(name, earlier, typos_only=True))
-
-
 def _has_our_prefix(name: str) -> bool:
     return name.lower().replace("-", "_").startswith("etcd_")
 
@@ -214,7 +194,7 @@ def check_name(name: str) -> InvalidValue | None:
     if name in RENAMED:
         return InvalidValue("this parameter was renamed", f"write {RENAMED[name]}")
     is_known = name in PARAMETERS or name in ANSIBLE_ALIASES or name in IGNORED or name in RETIRED
-    if is_known or name in _OTHER_ANSIBLE_VARIABLES:
+    if is_known or name in _LOOKALIKES:
         return None
     if not name.strip().lower().startswith(_BEGINNINGS):
         return None

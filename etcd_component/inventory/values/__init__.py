@@ -92,11 +92,6 @@ class Located:
 
     value: Any = dataclasses.field(repr=False)
     location: str
-    may_be_foreign: bool = False
-    """Whether the variable may belong to another Ansible role.
-
-    If so, an unusable value is ignored with a warning instead of being an error.
-    """
 
 
 def leaves(value: Any, location: str) -> Iterator[Located]:

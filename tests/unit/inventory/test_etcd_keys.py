@@ -217,15 +217,11 @@ def test_the_checks_of_an_option_name_what_the_user_wrote(promote):
         load(etcd_trial="http://0.0.0.0:2379")
 
 
-def test_another_roles_variable_does_not_break_an_inventory_with_the_option(
-    promote, monkeypatch, tmp_path
-):
+def test_a_parameter_in_group_vars_may_not_contradict_the_option(promote, tmp_path):
     promote(NUMBER)
-    monkeypatch.setattr("etcd_component.inventory.schema.parameters.ADDED_LATER", {"etcd_trial"})
     tree = {"etcd": {"hosts": HOSTS, "vars": {"etcd_options": {"max-txn-ops": 256}}}}
     (file := tmp_path / "hosts.yml").write_text(yaml.safe_dump(tree))
     (tmp_path / "group_vars").mkdir()
     (tmp_path / "group_vars/all.yml").write_text("etcd_trial: 512")
-    loaded = inventory.load({"inventoryFile": str(file)}.get, {}, offline=True)
-    assert loaded.clusters[0].settings.options == {"max-txn-ops": 256}
-    assert "etcd_trial is ignored: " in str(loaded.warnings)
+    with pytest.raises(InvalidInventory, match=r"all\.yml: etcd_trial: .* to another value"):
+        inventory.load({"inventoryFile": str(file)}.get, {}, offline=True)

@@ -112,6 +112,6 @@ def test_a_url_is_refused_only_if_it_cannot_fit():
         read("https://a.io/".ljust(140_000, "a"))
 
 
-def test_a_prefix_that_a_release_took_only_gets_a_warning():
-    _, warnings = loaded("etcd_clients: {a: {kind: Patroni, prefix: /pg/a}}")
-    assert len([each for each in warnings if "/pg/a2" in each]) == 1
+def test_the_prefix_of_patroni_is_checked_in_any_spelling_of_the_kind():
+    with pytest.raises(InvalidInventory, match="/pg/a2"):
+        loaded("etcd_clients: {a: {kind: Patroni, prefix: /pg/a}}")

@@ -209,6 +209,46 @@ def test_variables_of_other_inventories_groups_and_repositories_get_no_warning(t
     assert load(tmp_path / "git/prod/hosts.yml").warnings == ()
 
 
+@pytest.mark.parametrize("path", [FILE, "group_vars/all.yml", "host_vars/10.10.10.10"])
+@pytest.mark.parametrize(
+    ("variable", "error"),
+    [
+        ("etcd_reseat: 2", "etcd_reseat: .* write etcd_rejoin"),
+        ("etcd_undeclared_access: remove", "_access: .* write etcd_unmanaged_access"),
+    ],
+)
+def test_a_former_name_is_an_error_that_gives_the_present_one(loaded, path, variable, error):
+    text = f"{ONE}all: {{vars: {{{variable}}}}}" if path == FILE else variable
+    with pytest.raises(InvalidInventory, match=error):
+        loaded({path: text})
+
+
+@pytest.mark.parametrize(
+    ("path", "text", "error"),
+    [
+        ("group_vars/all", "etcd_data: '{{ root }}/etcd'", "etcd_data: "),
+        ("group_vars/all", "etcd_ca_signing: given", "external for the one in"),
+        ("group_vars/all", "etcd_clients: {a: {kind: plain, prefix: /a/}}", "write generic"),
+        ("group_vars/all", "etcd_zone: '{{ zone }}'", "etcd_zone: "),
+        ("group_vars/all", "etcd_proxy: ['u:hunter2@p']", "etcd_proxy: "),
+        ("group_vars/all", "etcd_proxy_login: 'u:hunter2{{ p }}'", "etcd_proxy_login: "),
+        ("group_vars/etcd", "etcd_zone: [1", "group_vars/etcd"),
+        ("group_vars/etcd", "etcd_reseat: [1", "group_vars/etcd"),
+    ],
+)
+def test_an_unusable_parameter_is_an_error_with_a_way_out(tmp_path, path, text, error):
+    file = write(tmp_path, {FILE: ONE, path: text})
+    with pytest.raises(InvalidInventory, match=f"{error}.* set etcd:varsFolders to false") as info:
+        load(file)
+    assert "hunter2" not in str(info.value)
+    settings = {"inventoryFile": str(file), "varsFolders": "false"}
+    assert inventory.load(settings.get, {}, offline=True).clusters
+
+
+def test_a_playbooks_variable_that_resembles_a_parameter_is_no_typo(loaded):
+    assert loaded({}, ONE + "all: {vars: {ec2_zone: a, env_no_proxy: b}}")[1] == []
+
+
 @pytest.mark.parametrize("path", ["group_vars/etcd.yml", "host_vars/10.10.10.10"])
 def test_variables_of_another_role_share_a_warning_that_hides_no_typo(loaded, path):
     text = "etcd_greeting: a\netcd_ionice: b\netcd_safegaurd: true\netcd_tarball_owner: c"
