@@ -4,76 +4,37 @@ mypy reports a `type: ignore` that is not needed, so each marks a use that it mu
 """
 
 from collections.abc import Callable
-from typing import Any, assert_type
+from typing import assert_type
 
 from pulumi import Output
 
-from etcd_component import Cluster, EtcdCluster, EtcdClusterArgs
-
-Uses = dict[str, Callable[[], object]]
+from etcd_component import EtcdCluster
 
 
-def of_any_cluster(cluster: EtcdCluster) -> dict[str, object]:
-    """What works however the cluster was made."""
+def accepted(cluster: EtcdCluster) -> dict[str, object]:
+    """What works, however the cluster was declared."""
     return {
-        "endpoint": assert_type(cluster.endpoints[0], str | Output[str]),
-        "joined": Output.from_input(cluster.endpoints).apply(",".join),
+        "endpoint": assert_type(cluster.endpoints[0], Output[str]),
+        "joined": cluster.endpoints.apply(",".join),
+        "urls": cluster.client_urls.apply(lambda urls: urls.split(",")),
         "password": assert_type(cluster.passwords["pg"], Output[str]),
-        "users": cluster.user_passwords.apply(sorted),
+        "names": cluster.passwords.apply(sorted),
         "key": assert_type(cluster.client.key, Output[str]),
         "serial": assert_type(cluster.clients["pg"].serial, Output[str]),
-        "certificate": assert_type(cluster.monitoring_client.certificate, Output[str]),
         "user": cluster.client_bundles["pg"]["user"],
-        "ip": Output.from_input(cluster.outputs["members"][0])["ip"],
+        "name": cluster.monitoring["name"],
+        "ip": cluster.outputs["members"][0]["ip"],
     }
 
 
-def of_model(model: Cluster) -> dict[str, object]:
-    """A model gives plain values, as in releases 0.1 and 0.2."""
-    cluster = EtcdCluster(model.name, model)
-    assert_type(cluster.endpoints, list[str])
-    assert_type(cluster.outputs["client_urls"], str)
-    return of_any_cluster(cluster) | {
-        "name": assert_type(cluster.model.name, str),
-        "urls": cluster.client_urls.split(","),
-        "names": [*cluster.passwords.keys()],
-        "resource": cluster.clients["pg"].resource.urn,
-    }
-
-
-def of_arguments(args: EtcdClusterArgs) -> dict[str, object]:
-    """Arguments give Outputs, as in release 0.3."""
-    cluster = EtcdCluster("etcd", args)
-    assert_type(cluster.endpoints[0], Output[str])
-    return of_any_cluster(cluster) | {
-        "name": assert_type(cluster.model.apply(lambda model: model.name), Output[str]),
-        "urls": cluster.client_urls.apply(lambda urls: urls.split(",")),
-        "names": cluster.passwords.apply(lambda passwords: [*passwords]),
-    }
-
-
-def refused_of_arguments(args: dict[str, Any]) -> Uses:
+def refused(cluster: EtcdCluster) -> dict[str, Callable[[], object]]:
     """What fails at run time."""
-    cluster = EtcdCluster("etcd", args)
-    either: EtcdCluster = cluster
     return {
         "items": lambda: cluster.passwords.items(),  # type: ignore[attr-defined]  # noqa: PLW0108
-        "values": lambda: [*either.clients.values()],  # type: ignore[union-attr]
         "join": lambda: ",".join(cluster.endpoints),  # type: ignore[arg-type]
-        "loop": lambda: [name.upper() for name in cluster.user_passwords],  # type: ignore[misc]
+        "loop": lambda: [name.upper() for name in cluster.passwords],  # type: ignore[misc]
         "in": lambda: "pg" in cluster.clients,  # type: ignore[operator]
         "len": lambda: len(cluster.outputs["endpoints"]),  # type: ignore[arg-type]
         "split": lambda: cluster.client_urls.split(","),  # type: ignore[attr-defined]
         "resource": lambda: cluster.client.resource,  # type: ignore[attr-defined]
-    }
-
-
-def refused_of_model(model: Cluster) -> Uses:
-    """What fails at run time."""
-    cluster = EtcdCluster(model.name, model)
-    either: EtcdCluster = cluster
-    return {
-        "apply": lambda: cluster.endpoints.apply(len),  # type: ignore[attr-defined]
-        "either": lambda: either.passwords.apply(len),  # type: ignore[union-attr]
-        "export": lambda: cluster.outputs["client_urls"].apply(len),  # type: ignore[attr-defined]
     }

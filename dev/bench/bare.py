@@ -20,7 +20,8 @@ from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from dev.bench.process import Failed
 from dev.bench.site import Site
-from etcd_component import Cluster, Instance, load
+from etcd_component import load
+from etcd_component.model import Cluster, Instance
 from etcd_component.render import crl, etcd_config, unit
 
 _SCRIPT = """\

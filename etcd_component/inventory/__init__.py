@@ -8,8 +8,6 @@ together, before any node is changed.
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from types import MappingProxyType
-from typing import Any
 
 from etcd_component import ssh
 from etcd_component.advice.text import Text
@@ -37,7 +35,6 @@ from etcd_component.inventory.stack_config import (
     StackSettings,
     parse_settings,
 )
-from etcd_component.inventory.values import Located
 from etcd_component.model import Cluster, Monitor, Node, releases, resource_names
 from etcd_component.model.errors import Diagnostics, InvalidInventory
 from etcd_component.model.login import KnownMachine
@@ -45,7 +42,7 @@ from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 
-__all__ = ["Configuration", "Plan", "load", "load_clusters", "read_file"]
+__all__ = ["Configuration", "load", "read_file"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,10 +90,6 @@ class Configuration:
         """
         deliveries = (each for one in self.clusters for each in one.settings.deliveries.values())
         return [*dict.fromkeys(server for each in deliveries for server in each.servers)]
-
-
-Plan = Configuration
-"""The name of `Configuration` in releases 0.1 to 0.3, which programs may import."""
 
 
 def load(
@@ -161,37 +154,6 @@ def load(
         settings.context.runbook_url,
         checksums=settings.context.checksums,
     )
-
-
-def load_clusters(
-    inventory: Mapping[Any, Any],
-    *,
-    context: BuildContext,
-    secrets: Mapping[str, str] = MappingProxyType({}),
-    source: str = "",
-) -> tuple[tuple[Cluster, ...], tuple[str, ...]]:
-    """Load and validate one inventory without a stack.
-
-    Args:
-        inventory: The parsed YAML.
-        context: The settings that a stack would provide.
-        secrets: Defaults of `etcd_root_password`, `etcd_ca_cert` and `etcd_ca_key`.
-        source: The file of the inventory, for messages.
-
-    Returns:
-        The clusters, sorted by name, and the warnings.
-
-    Raises:
-        InvalidInventory: The inventory has errors. It lists all of them.
-    """
-    diagnostics = Diagnostics()
-    defaults = {name: Located(value, f"etcd:{name}") for name, value in secrets.items()}
-    context = replace(context, defaults={**context.defaults, **defaults})
-    groups = read_groups(inventory, source, diagnostics)
-    clusters, _ = build(StackSettings(context), groups, diagnostics)
-    validate(clusters, None, diagnostics)
-    diagnostics.raise_errors()
-    return _sorted_models(clusters), tuple(sorted(diagnostics.warnings))
 
 
 # --- parse

@@ -1,15 +1,10 @@
 """The cluster model: frozen dataclasses without side effects.
 
 Of this package's other folders, the model imports only `advice` (the wording of messages) and
-`etcd_api` (facts about etcd and its versions). A name that has moved elsewhere is imported only
-when a program asks for it here; `deprecated.NAMES` lists those names.
+`etcd_api` (facts about etcd and its versions).
 """
 
-import pkgutil
-from typing import Any
-
 from etcd_component.etcd_api.quorum import quorum
-from etcd_component.model import deprecated
 from etcd_component.model.backup import AgeKey, Backup, BackupTarget, Restore, StoreKind
 from etcd_component.model.cluster import Cluster, Instance
 from etcd_component.model.defrag import Defrag
@@ -70,11 +65,3 @@ __all__ = [
     "User",
     "quorum",
 ]
-
-
-def __getattr__(name: str) -> Any:
-    """Return what an earlier release had under this name, with a deprecation warning."""
-    if name not in deprecated.NAMES:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    deprecated.warn(f"{__name__}.{name}", deprecated.NAMES[name])
-    return pkgutil.resolve_name(deprecated.NAMES[name])

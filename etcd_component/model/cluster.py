@@ -8,7 +8,6 @@ from dataclasses import dataclass, field
 from etcd_component.advice.terms import Terms
 from etcd_component.etcd_api import hidden_urls
 from etcd_component.etcd_api.quorum import quorum
-from etcd_component.model import deprecated
 from etcd_component.model.etcd_keys import etcd_key
 from etcd_component.model.login import Transport
 from etcd_component.model.node import Node, is_ip_address
@@ -19,7 +18,6 @@ _WILDCARDS = frozenset({"0.0.0.0", "[::]"})  # noqa: S104
 """The addresses that mean all addresses. In Go, each covers both IPv4 and IPv6."""
 
 
-@deprecated.fields(reseat="rejoin")
 @dataclass(frozen=True, slots=True)
 class Instance:
     """One etcd process on one node."""
@@ -192,18 +190,6 @@ class Cluster:
     def unit(self) -> str:
         """The name of the systemd unit. Clusters that share a node have different ones."""
         return "etcd.service" if self.name == "etcd" else f"etcd-{self.name}.service"
-
-    def services_of(self, instance: Instance) -> list[str]:
-        """Return an instance's services as release 0.4 named them, for programs of that release.
-
-        `render.services` has the complete list.
-        """
-        wanted = {
-            "backup": self.settings.backup and not instance.learner,
-            "defrag": self.settings.defrag,
-            "exporter": instance.exporter_port or instance.textfile_dir,
-        }
-        return [name for name, is_wanted in wanted.items() if is_wanted]
 
     def hides(self, instance: Instance) -> bool:
         """Return whether the instance is a learner that hides its client URL from Patroni."""

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, join, render
-from etcd_component.model import deprecated
 
 _PRINTED_ERRORS = 100
 _NAMES = r"password|passphrase|_pass|(?:secret|access|private|ca)_?key|identity(?=\W+AGE-)"
@@ -28,7 +27,6 @@ class ReportedError(Exception):
     """An error that is printed without a traceback. Its message gives the cause and the fix."""
 
 
-@deprecated.fields(place="location", cure="fix")
 @dataclass(frozen=True, slots=True, order=True)
 class ConfigurationError:
     """One error in the configuration. It is not an exception: `InvalidInventory` carries it.
@@ -146,21 +144,13 @@ class Diagnostics:
 class InvalidInventory(ReportedError):  # noqa: N818 - the domain's word
     """All configuration errors of a run, found before any node was changed."""
 
-    mistakes = deprecated.attribute("mistakes", "errors")
-
-    def __init__(
-        self,
-        errors: Iterable[ConfigurationError] = (),
-        *,
-        mistakes: Iterable[ConfigurationError] = (),
-    ) -> None:
+    def __init__(self, errors: Iterable[ConfigurationError]) -> None:
         """Keep each error once in `errors`, sorted by location and with secrets masked.
 
         Args:
             errors: The errors that were found.
-            mistakes: The name of `errors` in release 0.1.
         """
-        self.errors = tuple(sorted(set(map(_without_secret, (*errors, *mistakes)))))
+        self.errors = tuple(sorted(set(map(_without_secret, errors))))
         super().__init__(self.errors)
 
     def __str__(self) -> str:

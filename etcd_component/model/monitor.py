@@ -5,7 +5,6 @@ from dataclasses import dataclass, field
 from typing import ClassVar
 
 from etcd_component.advice.terms import Terms
-from etcd_component.model import deprecated
 from etcd_component.model.node import Node
 
 RUNBOOK_URL = "docs/alerts.md"
@@ -17,7 +16,6 @@ LISTEN_ADDRESS, PORT = "127.0.0.1", 8428
 DATA_DIRECTORY = "/var/lib/etcd-monitor"
 
 
-@deprecated.order("rm_data lost", bool_at=6)  # Release 0.1.
 @dataclass(frozen=True, slots=True)
 class Monitor:
     """VictoriaMetrics and vmalert on one machine."""

@@ -4,7 +4,6 @@ from dataclasses import dataclass, field
 from typing import Final, Literal
 
 from etcd_component.etcd_api.auth import CERT_SUFFIX, key_range
-from etcd_component.model import deprecated
 from etcd_component.model.delivery import Delivery
 
 PermissionType = Literal["read", "write", "readwrite"]
@@ -72,7 +71,6 @@ class User:
         return not self.name.endswith(CERT_SUFFIX)
 
 
-@deprecated.fields()
 @dataclass(frozen=True, slots=True)
 class Client:
     """A program that uses the cluster. Its user and its role are named after it."""

@@ -7,7 +7,6 @@ from types import MappingProxyType
 from typing import Any, Final, Literal
 
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.model import deprecated
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.backup import Backup, Restore
 from etcd_component.model.defrag import Defrag
@@ -37,23 +36,12 @@ Unmanaged = Literal["report", "remove"]
 PREPARE: Final = "prepare"
 
 
-@deprecated.fields(undeclared_access="unmanaged_access")
-@deprecated.order(  # Release 0.3.
-    "auth auth_token auth_token_generation revoked ca_cert ca_key ca_trusted ca_signing"
-    " cert_generation cert_days cert_renew_days ca_days named_peers pigsty_paths backup"
-    " backup_stack restore adopt adoption safeguard rm_data rm_pkg version_is_default"
-    " final_snapshot defrag",
-    bool_at=19,
-    or_none=True,
-)
-@deprecated.order("safeguard rm_data rm_pkg", bool_at=30)  # Release 0.1.
 @dataclass(frozen=True, slots=True)
 class Settings:
     """The settings that all instances of a cluster share.
 
     Most fields come from a parameter in `inventory/schema/parameter_table.py`. `etcd_key` names a
-    field's key in etcd's configuration file, which `render/configuration.py` writes. Add new fields
-    at the end, because programs may pass them by position.
+    field's key in etcd's configuration file, which `render/configuration.py` writes.
     """
 
     version: str

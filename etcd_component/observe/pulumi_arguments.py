@@ -4,7 +4,7 @@ Pulumi does not pass its options on to the program, so they are read from the pr
 """
 
 import os
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -61,14 +61,6 @@ def pulumi_arguments() -> Sequence[str]:
 def config_file(project: Path) -> Path | None:
     """Return the file of `--config-file`; None without that option."""
     return invocation(project).file("config-file")
-
-
-def to_replace(arguments: Sequence[str], environment: Mapping[str, str]) -> tuple[str, ...]:
-    """Return the URNs, or URN patterns, that the command line asks Pulumi to replace.
-
-    The function is kept because the Pulumi program of release 0.2 calls it.
-    """
-    return PulumiCommandLine.parse(arguments, environment).replaced
 
 
 def _find_inline_runner(stack: str, command_lines: Iterable[Sequence[str]]) -> Sequence[str]:

@@ -1,8 +1,4 @@
-"""The Pulumi resources. Only this package and the program import Pulumi.
-
-Programs of earlier releases import the module `sdk`, and their plugins import `provider`, so those
-two modules cannot move.
-"""
+"""The Pulumi resources. Only this package and the program import Pulumi."""
 
 from etcd_component.toolchain import workstation
 

@@ -145,10 +145,6 @@ def reuse_monitor(first: Any) -> Any:
     return settings.get_monitor()
 
 
-def hide_exit_code() -> None:
-    """Do nothing. The `__main__.py` of release 0.2 calls this function."""
-
-
 @contextmanager
 def as_run_error() -> Iterator[None]:
     """Turn InvalidInventory or a local failure into a RunError, which has no traceback."""

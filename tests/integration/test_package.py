@@ -23,7 +23,7 @@ from etcd_component.manual import pages
 from etcd_component.remote_agent import agent_file
 
 ROOT = Path(__file__).parents[2]
-EXAMPLE = ROOT / "tests" / "released" / "own-program-0.2"
+EXAMPLE = ROOT / "examples" / "own-program"
 
 RUN_EXAMPLE = """\
 import asyncio, json, runpy, sys
@@ -42,7 +42,7 @@ class Provider(mocks.Mocks):
         raise AssertionError(args.token)
 
 resources, exports = [], {}
-pulumi.export = exports.__setitem__
+pulumi.export = lambda name, value: value.apply(lambda known: exports.update({name: known}))
 asyncio.set_event_loop(asyncio.new_event_loop())
 mocks.set_mocks(Provider(), project="own-program", stack="dev", preview=True)
 
@@ -121,7 +121,7 @@ def result(environment: Path, outside: Path, make_key: Callable[..., Path]) -> d
     return found
 
 
-def test_the_released_example_runs_a_cluster_from_the_installed_package(
+def test_the_example_runs_a_cluster_from_the_installed_package(
     result: dict[str, Any], environment: Path
 ) -> None:
     assert Path(result["package"]).is_relative_to(environment)

@@ -11,7 +11,8 @@ from dev.driver.stack import Stack
 
 UNREVIEWED_PROGRAM = """
 import json, os, pulumi
-from etcd_component import EtcdCluster, by_cluster, load
+from etcd_component import EtcdCluster, load
+from etcd_component.resources.components.cluster import by_cluster
 from etcd_component.plan.checks import CHECKS, CheckStage
 
 for stage in (CheckStage.REPLACEMENT, CheckStage.PRECONDITION, CheckStage.EDIT):

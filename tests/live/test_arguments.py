@@ -13,7 +13,8 @@ pytestmark = pytest.mark.feature("programs")
 
 PROGRAM = """
 import json, os, pulumi
-from etcd_component import EtcdCluster, by_cluster
+from etcd_component import EtcdCluster
+from etcd_component.resources.components.cluster import by_cluster
 
 clusters = {
     name: EtcdCluster(name, {"options": {"bcrypt-cost": 4}, "safeguard": True, **args})

@@ -13,7 +13,8 @@ DEMOTES, REFUSED = "Patroni demotes its primary in scope pg-0", "To accept the d
 
 PROGRAM = """
 import os, pulumi, pulumi_command
-from etcd_component import EtcdCluster, by_cluster
+from etcd_component import EtcdCluster
+from etcd_component.resources.components.cluster import by_cluster
 
 def cluster(name):
     return EtcdCluster(name, {"nodes": [{"seq": 1, "address": os.environ[name]}]})

@@ -28,7 +28,8 @@ AS_ADMIN = {"sshUser": "admin", "sshPrivateKeyFile": "~/.ssh/lab"}
 NOT_CONVERTED = "etcd-cluster switch-transport"
 PROGRAM = """
 import json, os, pulumi
-from etcd_component import EtcdCluster, by_cluster
+from etcd_component import EtcdCluster
+from etcd_component.resources.components.cluster import by_cluster
 from etcd_component.plan.checks import CHECKS, CheckStage
 
 CHECKS[CheckStage.PRECONDITION] = []

@@ -8,7 +8,8 @@ pytestmark = pytest.mark.feature("programs")
 
 PROGRAM = """
 import hashlib, os, pulumi, pulumi_command, pulumi_tls as tls
-from etcd_component import EtcdCluster, by_cluster
+from etcd_component import EtcdCluster
+from etcd_component.resources.components.cluster import by_cluster
 
 vault = pulumi_command.local.Command("vault", create="echo " + os.environ["EDITION"])
 key = tls.PrivateKey("company", algorithm="ECDSA", ecdsa_curve="P256").private_key_pem

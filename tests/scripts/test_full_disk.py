@@ -22,7 +22,7 @@ FAILED_SAVE = "this machine cannot save the state in"
 PROGRAM = """
 import os, pulumi
 from pulumi_command import local
-from etcd_component import read_state
+from etcd_component.resources.engine.run import current as read_state
 
 exec(os.environ.get("FIRST", ""))
 read_state()

@@ -1,7 +1,6 @@
 """The state and the node files that release 0.2 wrote, as tests/live/test_released.py recorded."""
 
 import itertools
-import pkgutil
 import shlex
 from datetime import datetime, timedelta
 
@@ -94,18 +93,3 @@ def test_node_files_and_manifest_are_read(node):
     assert claim_file.read(node.paths).owner == PREVIOUS.stash_value("etcd-owner")
     manifest = next(text for path, text in NODE.items() if path.startswith("/var/backups/"))
     assert Manifest.parse(manifest).cluster == "etcd"
-
-
-@pytest.mark.parametrize(
-    ("module", "names"),
-    [
-        ("inventory.plaintext_secrets", "plaintext_warnings"),
-        ("inventory.stack_config", "parse_value"),
-        ("inventory.stack_file", "as_written settings"),
-        ("preview.pulumi_arguments", "pulumi_arguments"),
-        ("resources.sdk", "disable_debug_log hide_exit_code wait_for"),
-    ],
-)
-def test_what_its_program_imports_is_still_there(module, names):
-    for name in names.split():
-        assert callable(pkgutil.resolve_name(f"etcd_component.{module}:{name}"))

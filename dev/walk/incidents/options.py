@@ -13,7 +13,7 @@ from dev.walk.site import Site
 def replace_resource(
     site: Site, before: Cluster, after: Cluster, *, urn: str, reviewed: bool
 ) -> Cluster:
-    """Run `pulumi up --replace URN`; unless `reviewed`, with a program that has no `Review`."""
+    """Run `pulumi up --replace URN`; unless `reviewed`, with a program that skips the review."""
     processes = site.processes(before)
     with nullcontext() if reviewed else site.without_review():
         outcome = site.run("up", "--replace", urn)

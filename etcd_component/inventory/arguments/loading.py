@@ -243,13 +243,9 @@ class _Load:
         return replace(self.context, is_valid=self.context.is_valid and is_known)
 
     def report_empty(self) -> None:
-        """Warn of entries that are None.
-
-        Such entries are not errors, because programs written for earlier releases may pass None to
-        omit an entry.
-        """
+        """Refuse entries that are None. Leaving one out could remove a client or a user."""
         for place in self._tree.empty:
-            self.shared.warn(f"{place} is None, so it is left out; pass a value, or omit it")
+            self.own.error(place, "it is None", "pass a value, or omit the entry")
 
     def read_ssh_keys(
         self, declarations: Iterable[Declaration], values: Mapping[str, Any], place: str

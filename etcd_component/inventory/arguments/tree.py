@@ -52,7 +52,7 @@ class TreeReader:
     unknown: list[str] = field(default_factory=list)
     """The paths of the inputs that are UNKNOWN."""
     empty: list[str] = field(default_factory=list)
-    """The paths of the entries that are None, such as `clients.app`. They are left out."""
+    """The paths of the entries that are None, such as `clients.app`."""
     is_usable: bool = True
     """False if an argument has the wrong structure, or is UNKNOWN where that is not allowed.
 

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Mapping, Sequence
 from operator import attrgetter
-from typing import Any, cast
+from typing import Any, Final, cast
 
 import pulumi
 
@@ -12,26 +12,22 @@ from etcd_component.inventory.checks import delivery_clashes
 from etcd_component.model import (
     Cluster,
     InvalidInventory,
-    deprecated,
     resource_names,
     resource_types,
 )
-from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.resources import sdk
 from etcd_component.resources.components import inputs
-from etcd_component.resources.components.attributes import OUTPUTS, Always, Args_co, Attribute
+from etcd_component.resources.components.args import EtcdClusterArgs
 from etcd_component.resources.components.cluster_inputs import ClusterInputs
-from etcd_component.resources.components.deprecated_attributes import DeprecatedAttributes
 from etcd_component.resources.components.options import apply_protect, prepare_options
 from etcd_component.resources.components.output_types import (
-    ArgumentExports,
     BundlesOutput,
     DocumentOutput,
+    Exports,
     KeyPair,
     KeyPairOutput,
     ListOutput,
     MapOutput,
-    ModelExports,
     PasswordsOutput,
     TextOutput,
     make_exportable,
@@ -40,17 +36,29 @@ from etcd_component.resources.components.recorded_outputs import recorded_output
 from etcd_component.resources.engine import run, sdk_check
 from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.guards import deletion_barrier, safeguard, transport_guard
-from etcd_component.resources.messages import display
 from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.resources.review.planning import final_plan
 from etcd_component.resources.review.result import ReviewedClusters, ReviewResult
 from etcd_component.resources.steps.cluster_resources import ClusterResources
 from etcd_component.resources.steps.instance import Sources
-from etcd_component.resources.steps.pki import Identity
 from etcd_component.resources.steps.servers import LateServers, Servers
 
+_EXPORTS: Final = {
+    "endpoints": "endpoints",
+    "client_urls": "client_urls",
+    "members": "members",
+    "ca_cert": "ca_cert",
+    "monitoring": "monitoring",
+    "root_password": "root_password",
+    "user_passwords": "user_passwords",
+    "client_cert": "client.certificate",
+    "client_key": "client.key",
+    "clients": "client_bundles",
+}
+"""The attribute of `ClusterResources` that each stack output takes its value from."""
 
-class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
+
+class EtcdCluster(pulumi.ComponentResource):
     """An etcd cluster with TLS and authentication, installed on Linux machines over SSH.
 
     Adding a node joins a member, and removing a node removes its member. A changed etcd setting
@@ -77,46 +85,40 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
     - `etcd-ready`: waits for all steps. It is the attribute `finished`.
     - `etcd-safeguard`: blocks a destroy if the safeguard is on, or if the cluster is in use.
 
-    Below, `Attribute[A, B]` has type A if `args` is a model, and type B if it is `EtcdClusterArgs`.
-    `Always[A]` has type A in both cases.
+    Each value is an Output that waits for `finished`.
     """
 
     finished: pulumi.Resource
     """A resource for `depends_on`. It is created once the cluster runs and its users can log in."""
-    outputs = Attribute[ModelExports, ArgumentExports]()
-    """The values for a stack to export, by name. Keys and passwords are secret."""
-    model = Attribute[Cluster, pulumi.Output[Cluster]]()
-    """The validated nodes and settings, with all defaults filled in."""
-    client_urls = Attribute[str, TextOutput]()
-    """The client URLs of the voters, separated by commas."""
-    endpoints = Attribute[list[str], ListOutput[str]]()
+    endpoints: ListOutput[str]
     """The `host:port` of each voter."""
-    ca_cert = Always[pulumi.Output[str]]()
+    client_urls: TextOutput
+    """The client URLs of the voters, separated by commas."""
+    ca_cert: pulumi.Output[str]
     """All trusted CAs, as PEM text."""
-    client = Attribute[Identity, KeyPairOutput]()
+    client: KeyPairOutput
     """The administrator's certificate and key."""
-    clients = Attribute[dict[str, Identity], MapOutput[KeyPair, KeyPairOutput]]()
-    """The certificate and key of each declared client, by name."""
-    client_bundles = Always[BundlesOutput]()
-    """The credentials and configuration of each declared client, by name."""
-    root_password = Always[pulumi.Output[str]]()
+    root_password: pulumi.Output[str]
     """The password of etcd's user `root`."""
-    passwords = Attribute[dict[str, pulumi.Output[str]], PasswordsOutput]()
-    """The password of each declared user and client, by name. It resolves once etcd accepts it."""
-    user_passwords = Always[PasswordsOutput]()
-    """All of `passwords` in one secret."""
-    monitoring_client = Attribute[Identity, KeyPairOutput]()
-    """A certificate and key that can read metrics. Without a password they allow nothing else."""
-    monitoring = Always[DocumentOutput]()
+    clients: MapOutput[KeyPair, KeyPairOutput]
+    """The certificate and key of each declared client, by name."""
+    passwords: PasswordsOutput
+    """The password of each declared user and client, by name."""
+    client_bundles: BundlesOutput
+    """The credentials and configuration of each declared client, by name."""
+    monitoring: DocumentOutput
     """Values and ready-made files for your own monitoring system."""
-    monitored = Always[pulumi.Output[MonitoredCluster]]()
-    """The targets and credentials with which `Monitor` scrapes this cluster."""
+    outputs: Exports
+    """The values for a stack to export, by name. Keys and passwords are secret."""
 
     _resources: ClusterResources | asyncio.Future[ClusterResources]
+    _arguments: ClusterInputs | None = None
 
-    @deprecated.cluster_call(display.warn)
     def __init__(
-        self, name: str, args: Args_co, opts: pulumi.ResourceOptions | None = None
+        self,
+        name: str,
+        args: EtcdClusterArgs | Mapping[str, object] | Cluster,
+        opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         """Validate, review and register a cluster.
 
@@ -136,10 +138,17 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
             self._init_from_model(name, args, opts)
         else:
             self._init_from_arguments(name, args, opts)
-        # If a program exports the component itself, Pulumi exports only its instance attributes, so
-        # copy these values into instance attributes. Omit `model`, which would reveal SSH logins.
-        for attribute in ("endpoints", "client_urls", "ca_cert", "root_password", "passwords"):
-            vars(self)[attribute] = self._read(attribute)
+
+        self.endpoints = self._output("endpoints")
+        self.client_urls = self._output("client_urls")
+        self.ca_cert = self._output("ca_cert")
+        self.client = self._output("client")
+        self.root_password = self._output("root_password")
+        self.clients = self._output("clients")
+        self.passwords = self._output("passwords")
+        self.client_bundles = self._output("client_bundles")
+        self.monitoring = self._output("monitoring")
+        self.outputs = cast("Exports", {key: self._output(path) for key, path in _EXPORTS.items()})
 
     def _init_from_model(
         self, name: str, model: Cluster, opts: pulumi.ResourceOptions | None
@@ -174,21 +183,24 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
         """Register the component now, and its children once the Outputs in `args` have resolved."""
         self._run.state(Declarations).add_name(name)
         self._register_component(name, opts, has_inputs=True)
-        self._arguments = ClusterInputs(self._run, name, args, protect=bool(self._protect))
-        self._resources = self._arguments.start(
-            f"cluster {name}", self._register_when_resolved(name)
+        arguments = ClusterInputs(self._run, name, args, protect=bool(self._protect))
+        self._arguments = arguments
+        self._resources = arguments.start(
+            f"cluster {name}", self._register_when_resolved(name, arguments)
         )
         registered = pulumi.Output.from_input(cast("Any", self._resources))
         self._register_finished(name, registered.apply(lambda children: children.settled))
 
-    async def _register_when_resolved(self, name: str) -> ClusterResources:
-        model, review = await self._arguments.review(self)
+    async def _register_when_resolved(
+        self, name: str, arguments: ClusterInputs
+    ) -> ClusterResources:
+        model, review = await arguments.review(self)
         self._refuse_client_clashes(model)
         children = self._register_children(
             model,
             review.results[name],
-            self._arguments.instance_sources(),
-            self._arguments.client_servers,
+            arguments.instance_sources(),
+            arguments.client_servers,
         )
         self._complete(children, review)
         return children
@@ -256,25 +268,31 @@ class EtcdCluster(pulumi.ComponentResource, DeprecatedAttributes[Args_co]):
 
     @property
     def registered(self) -> ClusterResources | asyncio.Future[ClusterResources]:
-        """The children for `Monitor` to read, or a future of them if `args` is not a model."""
+        """The children, or a future of them if `args` is not a model. It is internal."""
         return self._resources
 
-    def _read(self, attribute: str) -> Any:
-        """Return the value of an `Attribute`, which `ClusterResources` has under the same name."""
-        if attribute == "outputs":
-            return {name: self._read(source) for name, source in OUTPUTS.items()}
-        children, get = self._resources, attrgetter(attribute)
-        if isinstance(children, ClusterResources):
-            return get(children)
+    def _output(self, attribute: str) -> Any:
+        """Return an attribute of `ClusterResources` as an Output that waits for `finished`."""
 
         async def once_finished() -> Any:
-            value = get(await children)
+            children = self._resources
+            if not isinstance(children, ClusterResources):
+                children = await children
             await self.finished.urn.future()
-            if self._arguments.is_unknown(attribute):
+            if self._arguments and self._arguments.is_unknown(attribute):
                 return pulumi.UNKNOWN
-            return pulumi.Output.secret(value) if attribute == "model" else make_exportable(value)
+            return make_exportable(attrgetter(attribute)(children))
 
         return inputs.output(once_finished(), self.finished)
+
+
+def exports(children: ClusterResources) -> dict[str, Any]:
+    """Return the values of `EtcdCluster.outputs` without waiting for the cluster's last step.
+
+    Pulumi stores no output of a stack until all have resolved. If these waited, an update that
+    fails late would leave a password or a CA in the outputs that etcd no longer accepts.
+    """
+    return {key: attrgetter(path)(children) for key, path in _EXPORTS.items()}
 
 
 def by_cluster(outputs: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:

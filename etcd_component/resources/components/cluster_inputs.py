@@ -114,8 +114,7 @@ class ClusterInputs(Inputs):
         placeholders = self._configuration.placeholders
         if any(path.endswith(".address") for path in placeholders):
             return True
-        has_zones = attribute in {"monitoring", "monitored", "model"}
-        if has_zones and any(path.endswith("zone") for path in placeholders):
+        if attribute == "monitoring" and any(path.endswith("zone") for path in placeholders):
             return True
         affects_credentials = any(
             not path.startswith(("nodes", "ssh", "backup", "cert_names", "archive_url", "proxy"))

@@ -6,14 +6,14 @@ import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, cast
+from typing import Any, Final, cast
 
 import pulumi
 
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.loading import load_monitor
 from etcd_component.model import Monitor as Model
-from etcd_component.model import deprecated, resource_names, resource_types
+from etcd_component.model import resource_names, resource_types
 from etcd_component.plan.monitor.build import plan_monitor
 from etcd_component.resources import sdk
 from etcd_component.resources.components import inputs
@@ -22,11 +22,12 @@ from etcd_component.resources.components.cluster import EtcdCluster
 from etcd_component.resources.components.options import prepare_options
 from etcd_component.resources.engine import run, sdk_check
 from etcd_component.resources.guards import transport_guard
-from etcd_component.resources.messages import display
 from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.resources.steps.cluster_resources import ClusterResources
 from etcd_component.resources.steps.monitor_resources import MonitorResources
 from etcd_component.state import formats
+
+_OUTPUTS: Final = ("monitor_url", "monitor_ca", "monitor_user", "monitor_password")
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,9 +61,11 @@ class Monitor(pulumi.ComponentResource):
     services, and a certificate and a password if other machines can connect.
     """
 
+    outputs: dict[str, pulumi.Output[str]]
+    """The values for a stack to export, by name. Each waits for the monitor."""
+
     _pending: asyncio.Future[Configuration] | None = None
 
-    @deprecated.monitor_call(display.warn, MonitorArgs)
     def __init__(
         self, name: str, args: MonitorArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
@@ -85,6 +88,7 @@ class Monitor(pulumi.ComponentResource):
             self._init_from_model(args.monitor, args.clusters, opts)
         else:
             self._init_from_arguments(args, opts)
+        self.outputs = {key: self._output(index) for index, key in enumerate(_OUTPUTS)}
 
     def _init_from_model(
         self, model: Model, clusters: Sequence[EtcdCluster], opts: pulumi.ResourceOptions | None
@@ -165,18 +169,15 @@ class Monitor(pulumi.ComponentResource):
         options = {"retainOnDelete": [resource_names.MONITOR, *lost] if self._is_retained else lost}
         self.register_outputs({"format": formats.CURRENT, "url": model.url, "options": options})
 
-    @property
-    def outputs(self) -> dict[str, str | pulumi.Output[str]]:
-        """The values for a stack to export, by name. The password is secret."""
-        names = ("monitor_url", "monitor_ca", "monitor_user", "monitor_password")
-        pending = self._pending
-        if pending is None:
-            return dict(zip(names, self._values, strict=True))
+    def _output(self, index: int) -> pulumi.Output[str]:
+        """Return one of `MonitorResources.values` as an Output that depends on all children."""
 
-        async def value(index: int) -> Any:
-            return pulumi.UNKNOWN if (await pending).placeholders else self._values[index]
+        async def once_registered() -> Any:
+            if self._pending and (await self._pending).placeholders:
+                return pulumi.UNKNOWN
+            return self._values[index]
 
-        return {name: inputs.output(value(index), self) for index, name in enumerate(names)}
+        return inputs.output(once_registered(), self)
 
 
 async def _children_of(clusters: Sequence[EtcdCluster]) -> list[ClusterResources]:

@@ -1,8 +1,4 @@
-"""The types of a cluster's attributes.
-
-A cluster that is made from a model has some plain values. A cluster that is made from arguments has
-Outputs in their place.
-"""
+"""The types of a cluster's attributes."""
 
 from __future__ import annotations
 
@@ -80,7 +76,12 @@ DocumentOutput: TypeAlias = MapOutput[Any, pulumi.Output[Any]]
 BundlesOutput: TypeAlias = MapOutput[dict[str, Any], DocumentOutput]
 
 
-class _Exports(TypedDict):
+class Exports(TypedDict):
+    """The type of `EtcdCluster.outputs`."""
+
+    endpoints: ListOutput[str]
+    client_urls: TextOutput
+    members: ListOutput[dict[str, str]]
     ca_cert: pulumi.Output[str]
     client_cert: pulumi.Output[str]
     client_key: pulumi.Output[str]
@@ -88,19 +89,3 @@ class _Exports(TypedDict):
     user_passwords: PasswordsOutput
     clients: BundlesOutput
     monitoring: DocumentOutput
-
-
-class ModelExports(_Exports):
-    """`EtcdCluster.outputs` of a cluster that is made from a model."""
-
-    endpoints: list[str]
-    client_urls: str
-    members: list[dict[str, str]]
-
-
-class ArgumentExports(_Exports):
-    """`EtcdCluster.outputs` of a cluster that is made from arguments."""
-
-    endpoints: ListOutput[str]
-    client_urls: TextOutput
-    members: ListOutput[dict[str, str]]

@@ -71,7 +71,7 @@ class ReviewedStack:
         return self._review.configuration.monitor
 
     def finish(
-        self, clusters: "Sequence[EtcdCluster[model.Cluster]]", monitor: "Monitor | None" = None
+        self, clusters: "Sequence[EtcdCluster]", monitor: "Monitor | None" = None
     ) -> dict[str, Any]:
         """Complete the review, after the program has created all components.
 
@@ -86,9 +86,14 @@ class ReviewedStack:
         Raises:
             pulumi.RunError: A component is missing. Pulumi would delete it without a review.
         """
-        from etcd_component.resources.components.cluster import by_cluster
+        from etcd_component.resources.components.cluster import by_cluster, exports
+        from etcd_component.resources.steps.cluster_resources import ClusterResources
 
-        declared = {cluster.model.name: cluster.outputs for cluster in clusters}
+        declared = {
+            cluster.registered.model.name: exports(cluster.registered)
+            for cluster in clusters
+            if isinstance(cluster.registered, ClusterResources)
+        }
         missing = [f"cluster {each.name}" for each in self.clusters if each.name not in declared]
         if self.monitor and not monitor:
             missing.append("the monitor")

@@ -261,15 +261,6 @@ def _read(*, inline: bool) -> reading.Past:
         raise sdk.unsupported_engine(f"hides the clusters in the state of {stack}") from None
 
 
-def read_state() -> None:
-    """Read the stack's state now. Calling this is optional: the components read it on demand.
-
-    Raises:
-        pulumi.RunError: The state cannot be read, or this version of Pulumi is not supported.
-    """
-    current()
-
-
 def _interrupt_quietly(run: EngineRun) -> None:
     """Let SIGINT have its usual effect, without tracebacks and without leaving keys behind.
 

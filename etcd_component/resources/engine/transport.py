@@ -263,8 +263,8 @@ def _awaits_host_key(login: Login) -> bool:
     if pulumi.runtime.is_dry_run():
         return True
     raise display.run_error(
-        f"the host key of {login.host} is not known yet. Fix: call `review = Review(plan)`,"
-        " which fetches it, and create the components from `review.plan` instead of `plan`"
+        f"the host key of {login.host} is not known yet. Fix: create the components from the"
+        " unchanged models of `ReviewedStack`, which fetches it"
     )
 
 

@@ -309,34 +309,3 @@ class UpdateReview:
 
     def _with_run_context(self, plan: StackPlan) -> StackPlan:
         return replace(plan, run=planning.context(self._run, whole_stack=self._whole_stack))
-
-
-class Review(UpdateReview):
-    """A review that runs as soon as it is created, as programs of earlier releases expect.
-
-    An `EtcdCluster` runs its own review. A shared review of several clusters can refuse the update
-    before any cluster is changed. Create it before the clusters are registered, and call `finish`
-    after.
-    """
-
-    def __init__(
-        self, plan: Configuration, *, whole_stack: bool = False, words: Callable[[str], str] = str
-    ) -> None:
-        """Perform the review.
-
-        Args:
-            plan: The configuration from `load`.
-            whole_stack: Whether the program has no cluster and no monitor outside `plan`.
-            words: A function that rewrites each message before it is shown.
-
-        Raises:
-            InvalidInventory: A check has refused the update.
-            pulumi.RunError: A connection fails, or Patroni's login cannot be corrected.
-        """
-        super().__init__(plan, whole_stack=whole_stack, words=words)
-        self.perform()
-
-    @property
-    def plan(self) -> Configuration:
-        """The reviewed configuration. Pass its models to the components, not the loaded ones."""
-        return self.configuration

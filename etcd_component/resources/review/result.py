@@ -56,7 +56,7 @@ class ReviewResult:
 class ReviewedClusters(dict[str, ReviewResult]):
     """The clusters that were already reviewed in this run, by name.
 
-    After a `Review` or a `ReviewedStack`, the program passes only the model to `EtcdCluster`,
+    After a `ReviewedStack`, the program passes only the model to `EtcdCluster`,
     so the constructor looks up the result here.
     """
 

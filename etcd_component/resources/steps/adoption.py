@@ -30,9 +30,8 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
     may_lack_review = sdk.is_mocked() or (pulumi.runtime.is_dry_run() and not adoption.has_begun)
     if cluster.settings.adoption is None and not may_lack_review:
         raise display.run_error(
-            f"cluster {cluster.name} cannot be adopted before its nodes are inspected. Fix: call"
-            " `review = Review(plan)`, which inspects them, and create the components from"
-            " `review.plan` instead of `plan`"
+            f"cluster {cluster.name} cannot be adopted before its nodes are inspected. Fix: create"
+            " the components from the unchanged models of `ReviewedStack`, which inspects them"
         )
     value: pulumi.Input[object] = asdict(adoption.found)
     if pulumi.runtime.is_dry_run() and not adoption.found.version:

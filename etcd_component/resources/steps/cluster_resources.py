@@ -1,6 +1,7 @@
 """The resources of one cluster: the list of an update's phases, and their outputs."""
 
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from typing import Any
 
 import pulumi
@@ -130,18 +131,18 @@ class ClusterResources:
         )
         pulumi.ComponentResource(resource_types.FINAL_SNAPSHOT, name, None, opts)
 
-    @property
+    @cached_property
     def client_bundles(self) -> pulumi.Output[dict[str, Any]]:
         """Each client's credentials and configuration by name, known once it can log in."""
         bundles = client_bundles(self.model, self._certificates, self._granted, self.passwords)
         return bundles.apply(lambda known: {name: each.output for name, each in known.items()})
 
-    @property
+    @cached_property
     def user_passwords(self) -> pulumi.Output[dict[str, str]]:
         """The passwords of declared users and clients, by name."""
         return pulumi.Output.secret(pulumi.Output.all(**self.passwords))
 
-    @property
+    @cached_property
     def monitored(self) -> pulumi.Output[MonitoredCluster]:
         """The targets and credentials for a monitor. The value is secret, because it has a key."""
         identity = self.monitoring_client
@@ -151,7 +152,7 @@ class ClusterResources:
             )
         )
 
-    @property
+    @cached_property
     def monitoring(self) -> pulumi.Output[dict[str, Any]]:
         """Values and ready-made files for the user's own monitoring system."""
         return self.monitored.apply(bundle.output)

@@ -98,7 +98,7 @@ class EtcdMocks(Mocks):
             type_: Its type token, needed if several resources have that name.
 
         Returns:
-            The inputs, as in `MockedResource.inputs`.
+            The inputs by the provider's names, such as `privateKey`. Secrets are plain values.
 
         Raises:
             LookupError: No resource matches, or several do.

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 import re
-import warnings
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -20,15 +19,3 @@ def split_sections(text: str) -> dict[str, str]:
 def join_sections(files: Mapping[str, str]) -> str:
     """Join files, each after a line `--- NAME`. Contents must end with a newline or be empty."""
     return "".join(f"--- {name}\n{content}" for name, content in files.items())
-
-
-def __getattr__(name: str) -> Any:
-    """Return what an earlier release had under this name, with a deprecation warning.
-
-    This module also runs on the nodes, so it cannot import `model.deprecated`.
-    """
-    if name != "sections":
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    message = f"{__name__}.{name} is deprecated; use {__name__}.split_sections"
-    warnings.warn(message, DeprecationWarning, stacklevel=2)
-    return split_sections

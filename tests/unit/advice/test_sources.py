@@ -194,7 +194,6 @@ PLAIN_COMMANDS = {
     "cli/suggestions.py": "the command line was not understood",
     "cli/commands/init/state.py": "`init` selects its stack",
     "cli/engine/flag_advice.py": "the command names the stack",
-    "model/deprecated.py": "a warning of Python, for the author of a program",
     "model/stored_servers.py": "stored in the state, and read like a node's output",
     "monitoring/dashboards/panels.py": "the text of a dashboard",
     "remote_agent/command_line.py": "an input of steps, which a node prints",

@@ -6,7 +6,6 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component import by_cluster
 from etcd_component.cli.commands import destroy, outputs, up
 from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission, resource_types
 from etcd_component.model.errors import ReportedError
@@ -16,6 +15,7 @@ from etcd_component.observe.nodes import dependent_units
 from etcd_component.plan.observations import PatroniView, UploadTrial
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.backup import store_arguments
+from etcd_component.resources.components.cluster import by_cluster
 from etcd_component.shared.patroni.parser import parse_scopes
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.facts import Facts

@@ -278,19 +278,9 @@ def test_a_setting_that_the_program_passes_on_gets_no_warning(warnings_of):
         {"backup": {"targets": {"app": None, "b": NO_PRUNING}}},
     ],
 )
-def test_a_new_cluster_leaves_out_an_entry_that_is_none_with_a_warning(more, monkeypatch):
-    said = []
-    monkeypatch.setattr(pulumi, "warn", lambda text, *_: said.append(text))
-    record(program=cluster(**more), before=LastUpdate())
-    assert any(".app is None, so it is left out" in text for text in said)
-
-
-def test_a_running_cluster_leaves_out_an_entry_that_is_none_with_a_warning(monkeypatch):
-    said = []
-    monkeypatch.setattr(pulumi, "warn", said.append)
-    previous = state_after(record(program=cluster(), before=LastUpdate()))
-    record(program=cluster(clients={"app": None}, quota=None), before=previous)
-    assert said == ["clients.app is None, so it is left out; pass a value, or omit it"]
+def test_an_entry_that_is_none_is_refused(more):
+    with pytest.raises(pulumi.RunError, match=r"\.app: it is None.*omit the entry"):
+        record(program=cluster(**more), before=LastUpdate())
 
 
 def test_the_name_of_a_parameter_as_an_argument_is_shown_as_written():

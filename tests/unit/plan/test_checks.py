@@ -5,7 +5,7 @@ from dataclasses import fields, replace
 
 import pytest
 
-from etcd_component import InvalidInventory, Review
+from etcd_component import InvalidInventory
 from etcd_component.advice.remedy import Edit, Remedy, steps
 from etcd_component.advice.text import render_for_arguments
 from etcd_component.inventory import Configuration
@@ -20,6 +20,7 @@ from etcd_component.plan.checks import (
 from etcd_component.plan.observations import Observations
 from etcd_component.plan.problem import PlanProblem
 from etcd_component.resources.review import phases
+from etcd_component.resources.review.phases import UpdateReview
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.source_code import called, sources, walk
@@ -279,7 +280,7 @@ def test_an_entry_refuses_with_its_remedy_as_the_fix(monkeypatch, is_preview):
     monkeypatch.setattr("pulumi.runtime.is_dry_run", lambda: is_preview)
     monkeypatch.setitem(CHECKS, CheckStage.EDIT, [lambda _: [REFUSAL]])
     with pytest.raises(InvalidInventory) as raised:
-        Review(Configuration((cluster(1),), ()))
+        UpdateReview(Configuration((cluster(1),), ())).perform()
     (error,) = raised.value.errors
     assert (error.fix, steps(error.fix)) == ("set etcd_lost: true", (LOST,))
     assert str(error) == str(REFUSAL) == "etcd-1: it is gone; set etcd_lost: true"

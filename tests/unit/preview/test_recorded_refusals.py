@@ -6,9 +6,10 @@ from pathlib import Path
 import pulumi
 import pytest
 
-from etcd_component import InvalidInventory, Review
+from etcd_component import InvalidInventory
 from etcd_component.inventory import Configuration
 from etcd_component.resources.engine import run
+from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.state import last_update
 from tests.unit.helpers.program.recording import run_after
 
@@ -29,7 +30,7 @@ def preview(read, monkeypatch):
         group = json.loads((RECORDED / "inventory.json").read_text())["etcd"]
         edited = {address: host for address, host in (group["hosts"] | hosts).items() if host}
         clusters, warnings = read({"etcd": {"hosts": edited, "vars": group["vars"] | variables}})
-        Review(Configuration(clusters=clusters, warnings=warnings, drift=False))
+        UpdateReview(Configuration(clusters=clusters, warnings=warnings, drift=False)).perform()
 
     return review
 

@@ -7,11 +7,12 @@ from types import SimpleNamespace
 import pulumi
 import pytest
 
-from etcd_component import EtcdCluster, Review, load
+from etcd_component import EtcdCluster, load
 from etcd_component.cli.main import main
 from etcd_component.inventory import Configuration
 from etcd_component.model.resource_types import CLUSTER
 from etcd_component.resources.engine import run
+from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.state import backend, formats
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import export
@@ -67,7 +68,7 @@ def test_program_registers_nothing(unknown, monkeypatch):
     monkeypatch.setattr(run.sdk, "resource_outputs", lambda _: unknown)
     for call in (
         lambda: load({}.get, {}),
-        lambda: Review(Configuration((), (), drift=False)),
+        lambda: UpdateReview(Configuration((), (), drift=False)).perform(),
         lambda: EtcdCluster("etcd", cluster()),
     ):
         with pytest.raises(pulumi.RunError, match="it has format"):

@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from etcd_component import by_cluster
 from etcd_component.cli import main as command_line
+from etcd_component.resources.components.cluster import by_cluster
 from tests.docs.pages import PAGES
 from tests.unit.helpers.clients.bundles import AWKWARD
 from tests.unit.helpers.program.recording import cluster, recorded

@@ -3,9 +3,10 @@
 from unittest import mock
 
 from dev.authority import Authority, unlocked
-from etcd_component import InvalidInventory, Review
+from etcd_component import InvalidInventory
 from etcd_component.inventory import Configuration
 from etcd_component.resources.engine import run
+from etcd_component.resources.review.phases import UpdateReview
 from tests.support.certificates.expiry import redated
 from tests.unit.helpers.program.recording import cluster, recorded, run_after
 from tests.unit.helpers.state.exported import state_after
@@ -32,7 +33,7 @@ def refusal(previous, size=3, **settings):
         mock.patch("pulumi.runtime.is_dry_run", return_value=False),
     ):
         try:
-            Review(Configuration((cluster(size, **settings),), (), drift=False))
+            UpdateReview(Configuration((cluster(size, **settings),), (), drift=False)).perform()
         except InvalidInventory as error:
             return str(error)
     return ""

@@ -6,12 +6,13 @@ import pulumi
 import pytest
 
 from dev.authority import Authority, unlocked
-from etcd_component import InvalidInventory, Review
+from etcd_component import InvalidInventory
 from etcd_component.etcd_api.members import Member
 from etcd_component.inventory import Configuration
 from etcd_component.observe.existing_etcd import adoption as inspecting
 from etcd_component.resources.engine import run
 from etcd_component.resources.review import observation, phases
+from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.shared.adoption.found import ACCEPTED, Access, Found, Port
 from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate, parse
@@ -89,7 +90,8 @@ class Site:
         context = replace(self._context, previous=stack_record(self.previous))
         clusters, _ = self._read({"etcd": group}, context=context)
         self.printed.clear()
-        return Review(Configuration(clusters, (), drift=False)).plan.clusters[0]
+        review = UpdateReview(Configuration(clusters, (), drift=False)).perform()
+        return review.configuration.clusters[0]
 
     def refusal(self, *arguments, **variables):
         with pytest.raises(InvalidInventory) as raised:

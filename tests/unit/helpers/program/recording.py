@@ -302,7 +302,7 @@ def record(
     def run() -> pulumi.Output[Any]:
         program()
         clusters = [EtcdCluster(model.name, model, opts()) for model in models]
-        outputs = {cluster.model.name: cluster.outputs for cluster in clusters}
+        outputs = {model.name: each.outputs for model, each in zip(models, clusters, strict=True)}
         if monitor:
             outputs["monitor"] = Monitor("monitor", MonitorArgs(monitor, clusters)).outputs
         secrets = [

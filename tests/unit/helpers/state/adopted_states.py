@@ -4,11 +4,12 @@ from dataclasses import replace
 from unittest import mock
 
 from dev.authority import Authority
-from etcd_component import InvalidInventory, Review
+from etcd_component import InvalidInventory
 from etcd_component.inventory import Configuration
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PKI
 from etcd_component.resources.engine import run
+from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.shared.protocol.result import Result
 from tests.unit.helpers.program.recording import cluster, recorded, run_after
 from tests.unit.helpers.state.exported import state_after
@@ -50,7 +51,7 @@ def refusal(previous, size=2, **settings):
         mock.patch("etcd_component.resources.sdk.is_mocked", return_value=True),
     ):
         try:
-            Review(Configuration((cluster(size, **settings),), (), drift=False))
+            UpdateReview(Configuration((cluster(size, **settings),), (), drift=False)).perform()
         except InvalidInventory as error:
             return str(error)
     return ""

@@ -6,7 +6,6 @@ from dataclasses import replace
 import pulumi
 import pytest
 
-from etcd_component import Review
 from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor
 from etcd_component.model.login import Transport
@@ -17,6 +16,7 @@ from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review import observation
+from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.ssh import Login, client
 from tests.unit.helpers.plan.checking import in_run
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
@@ -69,7 +69,7 @@ def test_the_update_is_refused_before_any_step(monkeypatch):
     with pytest.raises(
         pulumi.RunError, match=r"etcd-1 \(10.10.10.10\): .*it is full.*\nNo changes"
     ):
-        Review(Configuration((cluster(1),), ()))
+        UpdateReview(Configuration((cluster(1),), ())).perform()
 
 
 @pytest.mark.parametrize(("is_preview", "count"), [(False, 1), (True, 0)])

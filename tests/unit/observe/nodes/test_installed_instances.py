@@ -47,7 +47,7 @@ def update(previous, monkeypatch):
 
     def perform(answer):
         monkeypatch.setattr(nodes, "inspect", lambda *_: answer)
-        phases.Review(Configuration((RENUMBERED,), ()))
+        phases.UpdateReview(Configuration((RENUMBERED,), ())).perform()
         return " ".join(warnings)
 
     return perform

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.observe.pulumi_arguments import to_replace
 from etcd_component.plan.engine import replace_option
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.helpers.codes import Code
@@ -138,5 +138,6 @@ def test_the_urn_of_a_tainted_key_is_not_taken_for_a_secret() -> None:
 
 def test_replace_options_are_read_from_arguments_and_environment() -> None:
     argv = ["pulumi", "up", "--replace", "one", "--target-replace=two", "--yes", "--replace"]
-    assert to_replace(argv, {}) == ("one", "two")
-    assert to_replace([], {"PULUMI_OPTION_TARGET_REPLACE": "three,four"}) == ("three", "four")
+    assert PulumiCommandLine.parse(argv, {}).replaced == ("one", "two")
+    environment = {"PULUMI_OPTION_TARGET_REPLACE": "three,four"}
+    assert PulumiCommandLine.parse([], environment).replaced == ("three", "four")

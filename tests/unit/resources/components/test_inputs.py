@@ -33,16 +33,6 @@ def test_member_depends_on_its_own_machine_and_a_consumer_on_the_running_cluster
     assert all(result.stash(name).is_secret("input") for name in ("key", "password"))
 
 
-def test_identity_can_be_exported_whole():
-    def program():
-        exported = pulumi.runtime.stack.massage(EtcdCluster("etcd", nodes(ADDRESS)).client, [])
-        pulumi.Stash("client", input=exported)
-
-    client = record(program).stash("client").inputs["input"]
-    assert client.keys() == {"certificate", "key", "serial"}
-    assert recording.SECRET in client["key"]
-
-
 def test_constructor_does_not_wait_and_copies_its_arguments():
     def program():
         address, resolve = pulumi.deferred_output()

@@ -127,3 +127,20 @@ def test_the_program_starts_to_read_the_state_before_it_imports_the_components()
 
 def test_init_knows_that_a_copy_of_the_program_reads_an_inventory():
     assert not init_project.is_typed(ROOT)
+
+
+def test_the_exported_credentials_do_not_wait_for_the_last_step():
+    """Otherwise a late failure would leave outputs that etcd no longer accepts."""
+
+    def program():
+        stack = ReviewedStack()
+        clusters = [EtcdCluster(each.name, each) for each in stack.clusters]
+        outputs = stack.finish(clusters, Monitor("monitor", MonitorArgs(stack.monitor, clusters)))
+
+        async def waits(output):
+            return clusters[0].finished in await output.resources()
+
+        pulumi.export("exported", waits(outputs["root_password"]["east"]))
+        pulumi.export("attribute", waits(clusters[0].root_password))
+
+    assert EtcdMocks().run(program) == {"exported": False, "attribute": True}

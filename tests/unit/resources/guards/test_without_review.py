@@ -1,4 +1,4 @@
-"""What the component itself keeps from being lost, in a program that has no `Review`."""
+"""What the component itself keeps from being lost, in a program that skips the review."""
 
 from dataclasses import replace
 

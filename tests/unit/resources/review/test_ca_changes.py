@@ -1,4 +1,4 @@
-"""Which changes of the CA are refused, from the inventory to `Review`."""
+"""Which changes of the CA are refused, from the inventory to the review."""
 
 from dataclasses import replace
 

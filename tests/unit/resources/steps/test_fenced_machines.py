@@ -5,13 +5,13 @@ from dataclasses import replace
 import pulumi
 import pytest
 
-from etcd_component import Review
 from etcd_component.advice.message import Rank
 from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor, Restore
 from etcd_component.plan.restore import fence_warnings
 from etcd_component.preview import removals
 from etcd_component.resources.engine import run
+from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.records.left_behind import UNRECORDED
 from etcd_component.status.collect import desired
@@ -129,7 +129,7 @@ def test_the_review_shows_the_warning(tidied, monkeypatch):
     monkeypatch.setattr(run, "current", lambda: current)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
     monkeypatch.setattr(pulumi, "warn", shown.append)
-    Review(Configuration((hosts(3, ca_trusted=(1, 2)),), (), drift=False))
+    UpdateReview(Configuration((hosts(3, ca_trusted=(1, 2)),), (), drift=False)).perform()
     assert NAMED in " ".join(shown)
 
 
