@@ -30,15 +30,15 @@ exec(os.environ["THEN"])
 """
 # No machine answers here, so two local steps stand for those of the second cluster.
 FAILED_SOURCE = """
-async def register(self, name):
-    await self._arguments.resolve()
+async def register(self, name, arguments):
+    await arguments.resolve()
     first = local.Command("first", create="until [ -e failed ]; do sleep 0.1; done; sleep 1")
     self.register_outputs({})
     steps = [local.Command("last", pulumi.ResourceOptions(depends_on=[first]), create="touch done")]
     return type("Resources", (), {"settled": steps})
 
 cluster.EtcdCluster._register_when_resolved = register
-cluster.EtcdCluster._read = lambda self, _: self.finished.output
+cluster.EtcdCluster._output = lambda self, _: self.finished.output
 one = declare("one", local.Command("machine", create="touch failed; false").stdout)
 declare("two", "127.0.0.11")
 declare("three", "127.0.0.12", root_password=one.root_password)
