@@ -1,17 +1,16 @@
-# Aliases of `etcd-cluster`, whose environment scripts/ sets up, and of the tools in dev/.
+# The lab and four commands of `etcd-cluster`, whose environment scripts/ sets up, and the tools in dev/.
 
 STACK ?= three
-export MONITOR PATRONI SECRETS JSON DIFF NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY CELLS SHARD ONLY FEATURE
+export MONITOR PATRONI JSON DIFF NO_SSH AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY CELLS SHARD ONLY FEATURE
 
 # The arguments that a variable stands for. The shell reads its value, which may have any character.
 flag = $(if $(filter-out 0 false False FALSE no No NO off Off OFF,$($1)),$2)
 option = $(if $($1),$2="$$$1")
-needed = $(if $($1),"$$$1",$(error make $@ needs $1=...; `make help` has an example))
 run = MONITOR=$(call flag,MONITOR,1) PATRONI=$(call flag,PATRONI,1) scripts/stack $@ '$(STACK)'
 
 .DEFAULT_GOAL := help
-.PHONY: help try up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin switch-transport recover env setup \
-	backup backups backup-verify backup-key defrag container lab-up lab-down down migrate docs test test-all test-slow test-feature test-vm test-pairs test-guards lint bench walk site dist pictures screens checksums
+.PHONY: help try up preview destroy status env setup container lab-up lab-down \
+	docs test test-all test-slow test-feature test-vm test-pairs test-guards lint bench walk site dist pictures screens checksums
 
 help:
 	@scripts/help $(MAKEFILE_LIST)
@@ -34,10 +33,6 @@ lab-up: ## start only the nodes, for your own `pulumi up`
 lab-down: ## remove the nodes, their disks and the state of their clusters
 	@$(run)
 
-# The name of lab-down in release 0.1.
-down:
-	@$(run)
-
 ##@ Any stack, as aliases of `etcd-cluster`: STACK=prod for that of stacks/Pulumi.prod.yaml; without STACK, the lab's cluster of three
 
 setup: ## install the engine, its plugins and the Python environment; every other target does so when needed
@@ -45,9 +40,6 @@ setup: ## install the engine, its plugins and the Python environment; every othe
 
 env: ## print what a shell needs for `pulumi` and `etcd-cluster`, to be used as: eval "$$(make -s env)"
 	@scripts/env '$(STACK)'
-
-preflight: ## check all machines before `up`; changes nothing
-	@$(run)
 
 preview: ## what `up` would change; DIFF=1 adds the changed lines
 	@$(run) $(call flag,DIFF,--diff)
@@ -57,48 +49,6 @@ up: ## create or update the clusters, with `pulumi up`
 
 status: ## health of the members, and drift; JSON=1 for programs, NO_SSH=1 without the nodes
 	@$(run) $(call flag,JSON,--json) $(call flag,NO_SSH,--no-ssh)
-
-etcdctl: ## print what a shell needs for `etcdctl`, to be used as: eval "$$(make -s etcdctl)"; CLUSTER=etcd selects one of several
-	@$(run) $(call option,CLUSTER,--cluster)
-
-client: ## write the files for a client: NAME=pg-main DIR=./pg-main; AT=/etc/patroni/etcd is their final directory, CLUSTER=etcd its cluster
-	@$(run) $(call needed,NAME) $(call needed,DIR) $(call option,AT,--at) $(call option,CLUSTER,--cluster)
-
-outputs: ## the outputs of the stack as JSON; SECRETS=1 includes secrets
-	@$(run) $(call flag,SECRETS,--show-secrets)
-
-monitoring: ## write the files for Prometheus or VictoriaMetrics: DIR=./monitoring; AT=/etc/etcd-monitoring is their final directory
-	@$(run) $(call needed,DIR) $(call option,AT,--at)
-
-dashboards: ## open the monitor's dashboards through SSH: http://127.0.0.1:8427/; PORT= is another port
-	@$(run) $(call option,PORT,--port)
-
-backup: ## take a backup now, whatever is due; CLUSTER=etcd selects one of several
-	@$(run) $(call option,CLUSTER,--cluster)
-
-backups: ## the backups in all targets, also when the cluster is gone
-	@$(run) $(call option,CLUSTER,--cluster)
-
-backup-verify: ## test the newest off-site backup in a scratch directory; IDENTITY= file with age's private key
-	@$(run) $(call option,CLUSTER,--cluster) $(call option,IDENTITY,--identity)
-
-backup-key: ## print the private key that follows from the passphrase of backups, to decrypt one with age
-	@$(run) $(call option,CLUSTER,--cluster)
-
-defrag: ## defragment one member after another, and disarm NOSPACE; COMPACT=1 first drops all history, CLUSTER=etcd selects one of several
-	@$(run) $(call option,CLUSTER,--cluster) $(call flag,COMPACT,--compact)
-
-relogin: ## write today's SSH settings into the state, before a key is revoked; connects to no machine
-	@$(run)
-
-switch-transport: ## save the state and convert it to the SSH transport of the stack's settings; no step runs
-	@$(run)
-
-migrate: ## save a state of release 0.1 and convert it; connects to no machine
-	@$(run)
-
-recover: ## remove the lock and pending operations of a killed run, if the state is in a directory; else use `pulumi cancel`
-	@$(run)
 
 destroy: ## remove the clusters from their machines, and DELETE THEIR DATA
 	@$(run)
@@ -125,9 +75,6 @@ test-pairs: ## half-done operations meet others, on lab nodes (root, hours); goe
 
 test-guards: ## remove each guard of the agent, the guest and the delivery in turn, and look for a unit test that fails; goes on where it stopped; ONLY=install/guard.py, AGAIN=1
 	@dev/guards/run $(call flag,AGAIN,--again) $$ONLY
-
-# The name in release 0.1.
-test-toolchain: test-scripts ;
 
 test-%:
 	@dev/test $*

@@ -1,8 +1,7 @@
-"""The targets of `make` are aliases of `etcd-cluster`."""
+"""The targets of `make` that are aliases of `etcd-cluster`."""
 
 import os
 import subprocess
-from pathlib import Path
 
 import pytest
 
@@ -33,31 +32,18 @@ def make(tmp_path):
 @pytest.mark.parametrize("value", ["", "0", "false", "no", "1", "true", "yes"])
 @pytest.mark.parametrize(
     "case",
-    [
-        "status JSON print_json",
-        "status NO_SSH no_ssh",
-        "outputs SECRETS show_secrets",
-        "up MONITOR monitor",
-    ],
+    ["status JSON print_json", "status NO_SSH no_ssh", "up MONITOR monitor"],
 )
 def test_a_switch_can_be_off(make, case, value):
     target, variable, argument = case.split()
     assert make(target, f"{variable}={value}")[argument] is (value in {"1", "true", "yes"})
 
 
-def test_values_arrive_whole(make):
-    client = make("client", "STACK=prod", "NAME=pg", "DIR=it's here", "AT=/a, b", "CLUSTER=no")
-    names = ("stack", "name", "directory", "at", "cluster")
-    assert [str(client[name]) for name in names] == ["prod", "pg", "it's here", "/a, b", "no"]
-    assert make("monitoring", "DIR=a", "AT=/b")["at"] == "/b"
-    assert make("dashboards", "PORT=0")["port"] == 0
-    assert make("defrag", "COMPACT=1")["compact"]
-    assert not make("defrag", "COMPACT=0")["compact"]
-    assert make("backup-verify", "IDENTITY=key")["identity"] == Path("key")
-    for target in ("etcdctl", "backup", "backups", "backup-verify", "backup-key"):
-        assert make(target, "CLUSTER=other")["cluster"] == "other"
-    with pytest.raises(subprocess.CalledProcessError):
-        make("client", "DIR=a")
+def test_a_stack_without_a_file_is_refused():
+    line = ["make", "-s", "status", "STACK=no-such-stack"]
+    done = subprocess.run(line, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert (done.returncode, done.stdout) == (2, "")
+    assert "There is no stack file stacks/Pulumi.no-such-stack.yaml" in done.stderr
 
 
 @pytest.mark.parametrize("named", ["prod", "acme/prod"])

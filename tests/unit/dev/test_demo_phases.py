@@ -58,7 +58,7 @@ USER = "os.geteuid = lambda: 1000"
 @pytest.mark.parametrize(
     ("command", "change", "reason"),
     [
-        *((each, USER, "You are not root") for each in ("up", "lab-up", "preview", "preflight")),
+        *((each, USER, "You are not root") for each in ("up", "lab-up", "preview")),
         ("up", f"{USER}; sys.platform = 'darwin'", "This is not Linux"),
         ("up", "os.geteuid = int; shutil.which = lambda *_, **__: None", "Programs are missing"),
         ("up", "sys.version_info = (3, 9)", "Python 3.11 or newer is needed"),

@@ -163,15 +163,6 @@ def test_a_failed_command_prints_nothing_to_evaluate(
     status, lines, errors = run(outputs("etcd"))
     assert (status, lines) == (1, "")
     assert "cannot write to" in errors
-    done = subprocess.run(
-        ["make", "-s", "etcdctl", "STACK=no-such-stack"],
-        cwd=ROOT,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert (done.returncode, done.stdout) == (2, "")
-    assert "There is no stack file stacks/Pulumi.no-such-stack.yaml" in done.stderr
 
 
 def test_a_terminal_shows_no_password(
