@@ -1,4 +1,4 @@
-"""The short scenario of each older release. The files of the releases have the long ones."""
+"""The short scenario of each older release. Other files have the long ones."""
 
 import pytest
 
