@@ -117,7 +117,9 @@ class Parts:
             for path in TESTS.iterdir()
             if path.name not in {*self.outcomes, *collect_ignore} and any(path.rglob("test_*.py"))
         )
-        if left_out and not terminalreporter.config.pluginmanager.has_plugin("quick"):
+        config = terminalreporter.config
+        quick = config.pluginmanager.get_plugin("tests.support.plugins.quick")
+        if left_out and not quick.is_quick(config):
             terminalreporter.write_line(f"not asked for: {', '.join(left_out)}")
             terminalreporter.write_line("`make test-all` runs every test of every part.")
         if os.environ.get("CI") == "true" and (parts := self.left_out()):

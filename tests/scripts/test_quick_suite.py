@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from tests.support.packages.conda import NEWEST_PYTHON, conda
-from tests.unit.helpers.source_code import FLOOR
 
 pytestmark = pytest.mark.root  # to become another user
 
@@ -18,15 +17,12 @@ ROOT = Path(__file__).parents[2]
 NOBODY = 65534
 ABSENT = re.compile(r"pulumi.*|go|git|make|ssh.*|sftp|openssl|ps|pgrep|zstd|curl|sudo|systemctl")
 """Programs that a small image of Python lacks."""
-MOCKS = "tests/unit/resources/testing/test_mocks.py"
+STACKS = "tests/unit/resources/test_stacks.py"
 PROPERTIES = "tests/unit/text/test_suggestions.py"
 ADVICE = "pip install -e '.[test]'"
 SKIPPED_WITHOUT_PROC = [
     "test_guard.py::test_deleted_database_is_saved_with_its_last_writes[data/member/snap]",
     "test_guard.py::test_deleted_database_is_saved_with_its_last_writes[data]",
-    "test_hidden_data.py::test_a_directory_below_the_mount_counts_once_it_has_a_log",
-    "test_reloading.py::test_a_finished_reload_is_remembered",
-    "test_installed_agent.py::test_a_call_of_the_real_agent_sends_less_than_3_kb[node]",
 ]
 DESCRIBE_SYSTEM = (
     "import os, platform, time; print(platform.python_version(), os.listdir('/proc'),"
@@ -74,25 +70,14 @@ def as_user(clone, line, *confine_options):
 
 def test_pytest_passes_after_pip_install(clone):
     run(clone, "/usr/bin/python3", "-m", "venv", "../venv")
-    install = ("../venv/bin/pip", "install", "--no-compile", "-e")
-    run(clone, *install, ".", "pytest")
-    # All files are collected, but only a few tests run twice.
-    others = " ".join(f"--deselect=tests/unit/{name}" for name in FLOOR if name != "model")
-    printed = as_user(clone, f"pytest {others}")
-    assert "Left out: the files that import hypothesis" in printed
-    assert ADVICE in printed.splitlines()[-2]
-
-    run(clone, *install, ".[test]")
+    run(clone, "../venv/bin/pip", "install", "--no-compile", "-e", ".", "pytest")
     printed = as_user(clone, "pytest")
     print(printed)
-    *_, rest, counts = printed.splitlines()
-    assert re.search(r"= \d+ passed, \d+ deselected", counts)
+    *_, rest, advice, counts = printed.splitlines()
+    assert re.search(r"= \d+ passed(, \d+ warnings?)? in", counts)
     assert "make test-all" in rest
-    assert ADVICE not in printed
-    assert "Left out" not in printed
-    assert MOCKS in printed
-    # The package's folder `manual` is tested through the command `help`.
-    assert {*re.findall(r"(?m)^tests/unit/(\w+)/", printed)} == FLOOR.keys() - {"manual"}
+    assert ADVICE in advice
+    assert STACKS in printed
 
 
 def run_uv(clone, *arguments):
@@ -116,8 +101,8 @@ def assert_pytest_passes_on_another_system(clone, *install_arguments):
     print(printed)
     assert printed.splitlines()[0] == f"{NEWEST_PYTHON} [] False +1345"
     assert re.findall(r"(?m)^SKIPPED (?:\w+/)+(\S+)", printed) == SKIPPED_WITHOUT_PROC
-    assert "Left out" not in printed
-    assert {*re.findall(r"(?m)^tests/unit/(\w+)/", printed)} == FLOOR.keys() - {"manual"}
+    assert ADVICE not in printed
+    assert STACKS in printed
 
 
 def test_pytest_passes_on_another_system_with_the_lowest_versions(clone):

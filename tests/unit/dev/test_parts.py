@@ -5,15 +5,16 @@ import os
 import re
 import shutil
 import subprocess
+import tomllib
 from pathlib import Path
 
 import pytest
 
 from dev.lab.releases import DEFAULT
 from tests.live.conftest import systems_for
-from tests.support.plugins.quick import layers
 
 ROOT = Path(__file__).parents[3]
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())
 STUBS = {
     ".venv/bin/python": 'echo "$@"',
     "bin/python3": "",
@@ -51,7 +52,7 @@ def selected(done):
     argv = done.stdout.split()
     if "tests" in argv:
         argv.remove("tests")
-        argv += [str(folder.relative_to(ROOT)) for folder in layers()]
+        argv += PROJECT["tool"]["pytest"]["ini_options"]["testpaths"]
     return [
         file
         for file in all_files()

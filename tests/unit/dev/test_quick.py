@@ -11,20 +11,10 @@ import pytest
 from tests.support.plugins import quick
 
 FILES = {
-    "pytest.ini": "[pytest]\ntestpaths = tests\nmarkers =\n core\n root",
-    "etcd_component/plan/__init__.py": "",
-    "tests/unit/plan/test_a.py": (
-        "import pytest\n@pytest.mark.root\ndef test_root(): ...\n"
-        "def test_first(): ...\ndef test_second(): ..."
-    ),
-    "tests/unit/plan/test_b.py": (
-        "import pytest\npytestmark = pytest.mark.core\ndef test_one(): ...\ndef test_two(): ..."
-    ),
-    "tests/unit/plan/test_c.py": "import not_installed",
-    "tests/unit/dev/test_d.py": "def test_second_tool(): ...",
-    "tests/docs/test_g.py": "def test_page(): ...",
-    "tests/backup/test_e.py": "def test_second_server(): ...",
-    "tests/live/test_f.py": "def test_node(): ...\ndef test_second_node(): ...",
+    "pytest.ini": "[pytest]\ntestpaths = tests/unit/test_a.py",
+    "tests/unit/test_a.py": "def test_first(): ...\ndef test_second(): ...",
+    "tests/unit/test_b.py": "def test_second_tool(): ...",
+    "tests/live/test_c.py": "def test_second_node(): ...",
 }
 
 
@@ -49,27 +39,26 @@ def collect(tmp_path):
 @pytest.mark.parametrize(
     ("arguments", "names"),
     [
-        ("", "first one two"),
-        (".", "first one two"),
-        ("tests/live/test_f.py tests/", "node second_node first one two"),
-        ("tests/unit/plan/test_a.py", "root first second"),
-        ("tests/unit/plan/test_a.py::test_second", "second"),
-        ("-k second", "second_tool second"),
-        ("-k test_second_server", "second_server"),
-        ("-k test_second_node", ""),
-        ("tests/live -k second", "second_node"),
+        ("", "first second"),
+        (".", "first second"),
+        ("tests/live tests/", "second_node first second"),
+        ("-k second", "second"),
+        ("tests/unit -k second", "second second_tool"),
     ],
 )
 def test_the_arguments_select_these_tests(collect, arguments, names):
     done = collect(*arguments.split())
     lines = done.stdout.splitlines()
     assert [line.partition("::test_")[2] for line in lines if "::" in line] == names.split()
-    assert done.returncode == (0 if names else pytest.ExitCode.NO_TESTS_COLLECTED)
+    assert ("This was the quick suite" in done.stdout) == ("tests/unit" not in arguments)
 
 
-def test_a_missing_module_of_the_project_is_an_error(collect, tmp_path):
-    (tmp_path / "tests/unit/plan/test_c.py").write_text("import etcd_component.mistyped")
-    assert collect().returncode == pytest.ExitCode.INTERRUPTED
+def test_the_quick_suite_names_only_unit_tests_that_exist(pytestconfig):
+    """pytest ignores a missing path, so a renamed file would silently leave the suite."""
+    paths = pytestconfig.getini("testpaths")
+    assert "tests/unit/resources/test_stacks.py" in paths
+    assert [path for path in paths if not path.startswith("tests/unit/")] == []
+    assert [path for path in paths if not (quick.ROOT / path).exists()] == []
 
 
 def test_the_default_group_of_uv_equals_the_extra():

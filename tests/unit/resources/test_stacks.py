@@ -15,8 +15,6 @@ from cryptography import x509
 from etcd_component import run_stack
 from etcd_component.testing import EtcdMocks
 
-pytestmark = pytest.mark.core
-
 STACKS = Path(__file__).parents[3] / "stacks"
 ONE = {"etcd-1": "10.10.10.10"}
 THREE = {**ONE, "etcd-2": "10.10.10.11", "etcd-3": "10.10.10.12"}

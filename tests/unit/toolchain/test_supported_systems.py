@@ -6,8 +6,6 @@ import pytest
 
 from etcd_component.toolchain import workstation
 
-pytestmark = pytest.mark.core
-
 
 @pytest.mark.parametrize("platform", ["linux", "darwin", "win32"])
 def test_only_windows_is_refused(monkeypatch, platform):

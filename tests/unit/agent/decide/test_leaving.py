@@ -26,8 +26,6 @@ from tests.unit.agent.leaving import THREE, Others, leave_without
 from tests.unit.helpers.codes import Code, refuses
 from tests.unit.helpers.etcd.observed import with_health
 
-pytestmark = pytest.mark.core
-
 if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Member
 

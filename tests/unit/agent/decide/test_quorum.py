@@ -6,8 +6,6 @@ import pytest
 
 from etcd_component.etcd_api import quorum
 
-pytestmark = pytest.mark.core
-
 
 @pytest.mark.parametrize(
     ("voters", "expected"), [(1, 1), (2, 2), (3, 2), (4, 3), (5, 3), (6, 4), (7, 4), (9, 5)]

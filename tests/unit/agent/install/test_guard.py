@@ -22,8 +22,6 @@ from tests.unit.agent.command_lines import parsed, refusal
 from tests.unit.agent.installed import member
 from tests.unit.helpers.codes import Code, refuses
 
-pytestmark = pytest.mark.core
-
 __all__ = ["member"]
 
 

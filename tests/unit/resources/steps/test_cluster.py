@@ -30,8 +30,6 @@ from tests.unit.helpers.program.recording import (
 )
 from tests.unit.helpers.state.exported import state_after
 
-pytestmark = pytest.mark.core
-
 DAY = 24 * 60 * 60
 FILES = ("node", "binary", "tls", "config")
 

@@ -27,8 +27,6 @@ from etcd_component import (
 )
 from etcd_component.testing import EtcdMocks
 
-pytestmark = pytest.mark.core
-
 ROOT = Path(__file__).parents[4]
 MACHINES = {"vm": {"ip": "127.0.0.1"}}
 

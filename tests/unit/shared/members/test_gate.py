@@ -23,8 +23,6 @@ from etcd_component.shared.operations.verdict import RefuseVerdict
 from tests.unit.helpers.codes import Code
 from tests.unit.shared.members.views import STATUS, cluster_view, member, observed, with_voters_away
 
-pytestmark = pytest.mark.core
-
 MIB = 1 << 20
 
 
