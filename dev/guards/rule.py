@@ -202,7 +202,7 @@ class _Search:
                     is_list = targets[0].returns.startswith("list")
                     yield _Found("objection", node, "[]" if is_list else "iter(())")
             case ast.Expr(ast.Yield(ast.expr() as value)) if self._is_judge:
-                if not ast.unparse(value).startswith("MachineWarning("):
+                if not ast.unparse(value).startswith("Message("):
                     yield _Found("objection", node)
             case ast.Expr(
                 ast.Call(ast.Attribute(_, "append"), [ast.Call(ast.Name("MachineFinding"))])

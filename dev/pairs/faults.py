@@ -216,8 +216,8 @@ KINDS: Mapping[Fault, Kind] = {
         serves=False,
     ),
     Fault.PRINTING_BASHRC: Kind(
-        _on_node(login_faults.printing_start_file), r"/root/\.bashrc.*? Fix: delete", may_stay=True
+        _on_node(login_faults.printing_start_file), r"/root/\.bashrc.*?; delete", may_stay=True
     ),
-    Fault.CLOSED_HOME: Kind(_closed_home, "closed to root.*? Fix: .*?ansible_user", may_stay=True),
+    Fault.CLOSED_HOME: Kind(_closed_home, "closed to root.*?; .*?ansible_user", may_stay=True),
     Fault.POWER_CUT: Kind(_power_cut),
 }

@@ -1,4 +1,4 @@
-"""A note or warning as a value, so that it can be ordered and deduplicated without parsing."""
+"""A note, warning or refusal as a value, which can be ordered and compared without parsing."""
 
 from __future__ import annotations
 
@@ -6,6 +6,8 @@ from dataclasses import dataclass, replace
 from enum import IntEnum
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.codes import code_of
+from etcd_component.advice.remedy import NO_REMEDY
 from etcd_component.advice.text import join
 
 if TYPE_CHECKING:
@@ -32,12 +34,17 @@ class Rank(IntEnum):
 
 @dataclass(frozen=True)
 class Message:
-    """A message. It reads as the headline, an indented line for each detail, and the remedy."""
+    """A message. It reads as the place, the text, a line for each detail, and the remedy.
 
-    headline: str
-    """What is wrong, and where."""
+    All fields are printed, so none may hold a secret.
+    """
+
+    text: str
+    """What is wrong."""
+    remedy: str = NO_REMEDY
+    place: str = ""
+    """A cluster, an instance or an address; empty if `text` names the place."""
     details: tuple[str, ...] = ()
-    remedy: str = ""
     code: str = ""
     subjects: tuple[str, ...] = ()
     """What the message is about, such as the names of members.
@@ -46,8 +53,6 @@ class Message:
     the code, they identify one cause.
     """
     rank: Rank = Rank.WARNING
-    separator: str = "; "
-    """The text before the remedy."""
     afterwards: str | None = None
     """The text that replaces the message once the update has succeeded.
 
@@ -56,11 +61,32 @@ class Message:
     """
     is_summary: bool = False
     """Whether the message says what the update will do or has done."""
+    is_refusal: bool = False
+
+    @classmethod
+    def refusal(
+        cls, place: str, text: str, remedy: str = NO_REMEDY, *, only_warns: bool = False
+    ) -> Message:
+        """Return the refusal of a check, with the code of `text`."""
+        return cls(text, remedy, place, code=code_of(text), is_refusal=not only_warns)
+
+    @classmethod
+    def warning(
+        cls,
+        place: str,
+        text: str,
+        remedy: str = NO_REMEDY,
+        *,
+        rank: Rank = Rank.WARNING,
+        afterwards: str | None = None,
+    ) -> Message:
+        """Return the warning of a check, with the code of `text`."""
+        return cls(text, remedy, place, code=code_of(text), rank=rank, afterwards=afterwards)
 
     def __str__(self) -> str:
         """Return the whole message as a `Text`, which can still be rendered for each reader."""
-        problem = join("\n  ", (self.headline, *self.details))
-        return join(self.separator, filter(None, (problem, self.remedy)))
+        headline = join(": ", filter(None, (self.place, self.text)))
+        return with_fix(join("\n  ", (headline, *self.details)), self.remedy)
 
     @property
     def is_task(self) -> bool:
@@ -71,11 +97,17 @@ class Message:
         """Return a copy with `render` applied to each of its texts."""
         return replace(
             self,
-            headline=render(self.headline),
+            text=render(self.text),
+            place=render(self.place),
             details=tuple(map(render, self.details)),
             remedy=render(self.remedy),
             afterwards=self.afterwards and render(self.afterwards),
         )
+
+
+def with_fix(problem: str, fix: str) -> str:
+    """Return a problem and its fix: after a semicolon, or on a new line after a whole sentence."""
+    return join("\n  " if problem.endswith((".", ":")) else "; ", filter(None, (problem, fix)))
 
 
 class ShownMessages:

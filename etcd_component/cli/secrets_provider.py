@@ -24,7 +24,7 @@ def require_current(stack: str, deployment: Mapping[str, Any], file: Path | None
     )
     if not (problem := compare(stack, secrets_provider.read(deployment), declared)):
         return
-    if not problem.is_warning:
+    if problem.is_refusal:
         raise ReportedError(Text("{problem}. No changes were made", problem=str(problem)))
     say(Text("warning: {problem}.", problem=str(problem)))
 

@@ -15,7 +15,7 @@ from etcd_component.command_lines.typed_arguments import TypedArguments
 
 _VARIABLE: Final = "ETCD_CLUSTER_MESSAGES"
 _VARIABLE_UP_TO_0_8: Final = "ETCD_MARK_SUMMARIES"
-_VERSION: Final = 3
+_VERSION: Final = 4
 """Raise this with any change of the fields of `Request` or `Message`."""
 _MARK: Final = f"\n[etcd-message {_VERSION}] "
 
@@ -54,7 +54,7 @@ def encode(value: Message) -> str:
 
 
 def decode(diagnostic: str, rank: Rank) -> Message:
-    """Return the message in a diagnostic. Any other text becomes a headline of the given rank."""
+    """Return the message in a diagnostic. Any other text becomes a message of the given rank."""
     text, mark, encoded = diagnostic.rpartition(_MARK)
     if not mark:
         return Message(diagnostic, rank=rank)

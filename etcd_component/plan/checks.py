@@ -1,7 +1,7 @@
 """The list of all checks of an update. Preview, update and preflight all run it.
 
-A check is a pure function from a plan to its `PlanProblem`s. If it needs an answer from the
-machines, it reads `StackPlan.observed`, which `observe` has filled before the check's stage.
+A check is a pure function from a plan to its refusals and warnings. If it needs an answer from
+the machines, it reads `StackPlan.observed`, which `observe` has filled before the check's stage.
 
 The *review* is the part of a preview or update that plans, observes the machines and runs these
 checks, before it registers a cluster's resources with Pulumi.
@@ -13,6 +13,7 @@ from enum import Enum, auto
 from itertools import takewhile
 from typing import Final
 
+from etcd_component.advice.message import Message
 from etcd_component.plan import conflicts
 from etcd_component.plan.access import (
     cert_logins,
@@ -54,7 +55,6 @@ from etcd_component.plan.pki import (
     revocations,
     wrong_clock,
 )
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.restore import fence_warnings, restore_refusals
 from etcd_component.plan.settings import (
     etcd_bugs,
@@ -66,7 +66,7 @@ from etcd_component.plan.settings import (
 )
 from etcd_component.plan.types import ClusterPlan, StackPlan
 
-Check = Callable[[StackPlan], Iterable[PlanProblem]]
+Check = Callable[[StackPlan], Iterable[Message]]
 
 
 class CheckStage(Enum):
@@ -160,7 +160,7 @@ PREFLIGHT: Final = tuple(
 """`etcd-cluster preflight` runs these stages, and then the agent's checks on each machine."""
 
 
-def _each_cluster(check: Callable[[ClusterPlan], Iterable[PlanProblem]]) -> Check:
+def _each_cluster(check: Callable[[ClusterPlan], Iterable[Message]]) -> Check:
     return lambda stack: (problem for plan in stack.clusters for problem in check(plan))
 
 
@@ -269,13 +269,13 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
 
 def run_stages(plan: StackPlan, *stages: CheckStage) -> StackPlan:
     """Run the stages until one refuses, and return the plan with its refusals and warnings."""
-    found: list[PlanProblem] = []
+    found: list[Message] = []
     for stage in stages:
         found += (problem for check in CHECKS[stage] for problem in check(plan))
-        if not all(each.is_warning for each in found):
+        if any(each.is_refusal for each in found):
             break
     return replace(
         plan,
-        refusals=tuple(each for each in found if not each.is_warning),
-        warnings=tuple(dict.fromkeys(each for each in found if each.is_warning)),
+        refusals=tuple(each for each in found if each.is_refusal),
+        warnings=tuple(dict.fromkeys(each for each in found if not each.is_refusal)),
     )

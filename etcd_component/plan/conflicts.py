@@ -9,15 +9,15 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import UNDO, Edit, Remedy
 from etcd_component.plan import operations, undo_advice
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, OperationRequest
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 
 
-def refuse_conflicts(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_conflicts(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse each operation that must wait for another one."""
     situation = plan.previous.situation
     for request in operations.find_reverted(plan):
@@ -46,7 +46,7 @@ def refuse_conflicts(plan: ClusterPlan) -> Iterator[PlanProblem]:
 
 def _refuse_requests(
     plan: ClusterPlan, situation: Situation, asked: Iterable[OperationRequest]
-) -> Iterator[PlanProblem]:
+) -> Iterator[Message]:
     update = [each.operation for each in plan.operations]
     for request in asked:
         decision = table.decide(situation, request.operation, update)
@@ -56,16 +56,15 @@ def _refuse_requests(
 
 def _refusal(
     plan: ClusterPlan, request: OperationRequest, decision: table.OperationDecision
-) -> PlanProblem:
+) -> Message:
     """Return the refusal of a request, with advice that undoes no other edit."""
     undo = undo_advice.build_step(plan, request)
     ways = tuple(way.with_step(UNDO, undo) for way in decision.ways)
-    return PlanProblem.from_finding(
-        plan.place, replace(decision, ways=ways).finding(request.denial)
-    )
+    found = replace(decision, ways=ways).finding(request.denial)
+    return Message.refusal(plan.place, found.problem, found.fix)
 
 
-def refuse_during_adoption(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_during_adoption(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse conflicting operations if an adoption is under way.
 
     This runs in an early stage, because later checks would give wrong advice during an adoption.
@@ -74,7 +73,7 @@ def refuse_during_adoption(plan: ClusterPlan) -> Iterator[PlanProblem]:
         yield from refuse_conflicts(plan)
 
 
-def refuse_while_ca_is_expired(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_while_ca_is_expired(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse the operations that must wait for a valid CA, in one message for all edits."""
     expired = plan.pki.expired_ca
     if expired is None:
@@ -94,12 +93,13 @@ def refuse_while_ca_is_expired(plan: ClusterPlan) -> Iterator[PlanProblem]:
             edit=Edit("etcd_version", running.version),
             version=running.version,
         )
-        yield PlanProblem(plan.place, text, decision.append_rule(keep))
+        yield Message.refusal(plan.place, text, decision.append_rule(keep))
         return
     for operation in _operations_needing_etcd(plan):
         if (decision := table.decide(situation, operation, recovery)).is_refused:
             denial = Coded("ca-expired", "its CA has expired,")
-            yield PlanProblem.from_finding(plan.place, decision.finding(denial))
+            found = decision.finding(denial)
+            yield Message.refusal(plan.place, found.problem, found.fix)
             return
 
 

@@ -15,15 +15,16 @@ from dataclasses import dataclass, field
 from enum import Enum, auto
 from typing import NamedTuple
 
+from etcd_component.advice.message import Message
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, Node, Restore
 from etcd_component.model.adoption import Adoption
+from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan.access.types import AccessPlan, ClientNeed, DisconnectPlan
 from etcd_component.plan.delivery.types import Deferral, DeliveryPlan
 from etcd_component.plan.observations import Observations
 from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.pki.types import PkiPlan, TrustChange
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.run_context import RunContext
 from etcd_component.plan.settings.types import BackupFirstPlan, SettingsPlan, TimersPlan, ZonesPlan
 from etcd_component.shared.members.configuration import hides_client_url
@@ -496,9 +497,14 @@ class StackPlan:
     clusters: tuple[ClusterPlan, ...]
     run: RunContext = field(default_factory=RunContext)
     observed: Observations = field(default_factory=Observations, repr=False)
-    refusals: tuple[PlanProblem, ...] = ()
+    refusals: tuple[Message, ...] = ()
     """The refusals from the stages of checks that `checks.run_stages` has run."""
-    warnings: tuple[PlanProblem, ...] = ()
+    warnings: tuple[Message, ...] = ()
+
+    @property
+    def errors(self) -> list[ConfigurationError]:
+        """The refusals in their public form."""
+        return [ConfigurationError(each.place, each.text, each.remedy) for each in self.refusals]
 
     def cluster(self, name: str) -> ClusterPlan:
         """Return the plan of a cluster that the configuration declares."""

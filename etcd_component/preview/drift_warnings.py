@@ -75,7 +75,7 @@ def _drift_warning(report: Report, plan: ClusterPlan, findings: Sequence[StatusF
     down = [row.name for row in report.rows if row.name in explained and not row.observed.reached]
     return Message(
         f"cluster {report.cluster.name} " + verdict + ":",
-        tuple(lines),
+        details=tuple(lines),
         code=MEMBER_DOWN if down else "drift",
         subjects=tuple(down),
     )

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import IntEnum, StrEnum
 
+from etcd_component.advice.message import with_fix
 from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Manual, Remedy, Step
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Alarm
@@ -79,8 +80,6 @@ class StatusFinding:
 
     For a Patroni scope whose member keys have all expired, it is the deletion of the scope's keys.
     """
-    separator: str = "; "
-    """The text between the problem and the remedy in the message."""
     explains: tuple[str, ...] = ()
     """The members that this fault affects, if the finding is the cause of other findings.
 
@@ -112,8 +111,7 @@ class StatusFinding:
     @property
     def message(self) -> str:
         """The problem, followed by what to do."""
-        words = self.remedy.with_alternatives(self.alternative)
-        return self.problem + self.separator + words if words else self.problem
+        return with_fix(self.problem, self.remedy.with_alternatives(self.alternative))
 
     @property
     def steps(self) -> tuple[Step, ...]:

@@ -20,7 +20,7 @@ def test_the_primary_outlasts_a_rolling_restart_and_the_replica_takes_over_when_
 ):
     version = releases.default()
     stack = project.stack(inventory(nodes, 3, etcd_version=version, etcd_clients=CLIENTS))
-    assert "To upgrade" not in stack.up().text
+    assert "to upgrade" not in stack.up().text
     assert {status["version"] for status in connect(stack).statuses()} == {version}
 
     request.addfinalizer(lambda: [nodes.remove(number) for number in NUMBERS])

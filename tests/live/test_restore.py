@@ -281,7 +281,7 @@ def test_cluster_that_is_rebuilt_without_a_version_takes_an_older_backup(
 
     restore = {"from": backup, "number": 1}
     new = project.stack(inventory(nodes, 3, etcd_restore=restore, **variables))
-    assert "To upgrade" not in new.up().text
+    assert "to upgrade" not in new.up().text
 
     client = connect(new)
     client.assert_one_healthy_cluster(*names(1, 2, 3))

@@ -23,7 +23,7 @@ def test_committed_stack_creates_a_healthy_cluster_that_a_second_up_keeps(
 ) -> None:
     count = SIZES[name]
     stack = project.committed(name)
-    assert "To upgrade" not in stack.up().text
+    assert "to upgrade" not in stack.up().text
 
     client = connect(stack)
     assert {status["version"] for status in client.statuses()} == {DEFAULT}

@@ -9,6 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component import agent
+from etcd_component.advice.message import Message
 from etcd_component.agent import commands
 from etcd_component.agent.decide.node_state import NodeState
 from etcd_component.agent.install import hand_back, uninstall
@@ -24,7 +25,7 @@ from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review.reporter import Reporter
 from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, NodeAdoption
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.status.analysis import analyze
 from etcd_component.status.output.formats import as_text
 from tests.support.instructions.dependents import patroni
@@ -59,8 +60,8 @@ def test_no_module_stops_or_restarts_etcd_together_with_its_dependents():
     ("listing", "has_joined", "kind"),
     [
         ("ConflictedBy", False, MachineFinding),
-        ("ConflictedBy", True, MachineWarning),
-        ("BoundBy", False, MachineWarning),
+        ("ConflictedBy", True, Message),
+        ("BoundBy", False, Message),
     ],
 )
 def test_the_preflight_refuses_only_a_new_member_in_conflict(machine, listing, has_joined, kind):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.text import Text
 from etcd_component.agent.preflight import (
     diagnosis,
@@ -23,7 +24,7 @@ from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host
 from etcd_component.shared.io.output import print_json, refuse, say, warn, warnings
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning, format_list
+from etcd_component.shared.machine.finding import MachineFinding, format_list
 from etcd_component.shared.machine.paths import Paths, clusters
 
 if TYPE_CHECKING:
@@ -33,7 +34,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PreflightCommandOptions, PreflightOptions
 
-    _Check = Callable[[Subject], Iterable[Union[MachineFinding, MachineWarning]]]
+    _Check = Callable[[Subject], Iterable[Union[MachineFinding, Message]]]
 
 _CHECKS: tuple[_Check, ...] = (
     diagnosis.causes,
@@ -92,8 +93,8 @@ def collect_findings(subject: Subject, checks: Iterable[_Check] = ()) -> list[Ma
     findings = []
     for check in checks or _CHECKS:
         for finding in check(subject):
-            if isinstance(finding, MachineWarning):
-                warn(_prefix(subject) + finding.text, is_urgent=finding.is_urgent)
+            if isinstance(finding, Message):
+                warn(_prefix(subject) + str(finding), is_urgent=finding.rank is Rank.URGENT)
             else:
                 findings.append(finding)
     return findings

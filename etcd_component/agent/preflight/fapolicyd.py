@@ -6,12 +6,13 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.agent.member.installation import software
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.machine import paths
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -22,7 +23,7 @@ CONFIGURATION = Path("/etc/fapolicyd")
 _RULE = re.compile(r"^(allow|deny)\w*\s+perm=(?:any|execute)\s+(.*?)\s+:\s+(.*?)\s*$", re.MULTILINE)
 
 
-def programs(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
+def programs(subject: Subject) -> Iterator[MachineFinding | Message]:
     """Check that fapolicyd lets users other than root run etcd and the agent.
 
     The agent runs as such a user when it serves node metrics, and in the command `relay`.
@@ -56,7 +57,7 @@ def programs(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
         yield MachineFinding(f"{problem}, so etcd would not start", fix)
     else:
         failing = "the next start of etcd" if etcd in denied else "node metrics and address changes"
-        yield MachineWarning(f"{problem}, so {failing} may fail; " + fix)
+        yield Message(f"{problem}, so {failing} may fail", fix)
 
 
 def _rules_file(path: str) -> str:

@@ -8,12 +8,13 @@ from shlex import quote
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member.installation import software
 from etcd_component.agent.system import host, privileges, service_account
 from etcd_component.shared.io import write_errors
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import PROGRAM, RUN, SOFTWARE, UNITS, VERSIONS
 
 if TYPE_CHECKING:
@@ -46,7 +47,7 @@ def hidden_data_directory(subject: Subject) -> Iterator[MachineFinding]:
         )
 
 
-def hidden_program(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
+def hidden_program(subject: Subject) -> Iterator[MachineFinding | Message]:
     """Check that the unit's sandbox does not hide a preinstalled etcd.
 
     That program may be a link into a home directory.
@@ -64,11 +65,7 @@ def hidden_program(subject: Subject) -> Iterator[MachineFinding | MachineWarning
             fix = by_hand(
                 Action.OTHER, f"make {Path(etcd).parent} a real directory, with a copy of etcd"
             )
-        yield (
-            MachineWarning(problem + "; " + fix)
-            if subject.has_joined
-            else MachineFinding(problem, fix)
-        )
+        yield (Message(problem, fix) if subject.has_joined else MachineFinding(problem, fix))
 
 
 def _describe_hidden_path(target: Path) -> str:

@@ -9,11 +9,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 from urllib.parse import urlsplit
 
+from etcd_component.advice.message import Message
 from etcd_component.agent.preflight import ufw
 from etcd_component.agent.preflight.firewalld import Firewalld, UnreadableError
 from etcd_component.agent.preflight.inbound import SOURCE, Block, PacketOrigin
 from etcd_component.agent.system import host, process, resolver
-from etcd_component.shared.machine.finding import MachineWarning
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.values.parsing import first_group
 
@@ -32,7 +32,7 @@ class _Caller(NamedTuple):
     """The caller's host name or address; empty if the stack does not know it."""
 
 
-def own_ports(subject: Subject) -> Iterator[MachineWarning]:
+def own_ports(subject: Subject) -> Iterator[Message]:
     """Warn if this machine's firewall shuts out a member, the monitor, or all clients."""
     options = subject.options
     both = [options.client_port, options.peer_port]
@@ -50,32 +50,32 @@ def own_ports(subject: Subject) -> Iterator[MachineWarning]:
     return _warnings(options.address, callers)
 
 
-def metrics_port(url: str, port: int) -> Iterator[MachineWarning]:
+def metrics_port(url: str, port: int) -> Iterator[Message]:
     """Warn if no other machine can reach the port for node metrics of the member at `url`."""
     return _warnings(urlsplit(url).hostname or "", [_Caller("all monitors", [port])])
 
 
-def ssh_limit(_subject: Subject) -> Iterator[MachineWarning]:
+def ssh_limit(_subject: Subject) -> Iterator[Message]:
     """Warn of a rate limit for SSH: Pulumi's command provider logs in once for each step."""
     if warning := ufw.ssh_limit():
-        yield MachineWarning(warning)
+        yield Message(warning)
 
 
-def _warnings(own: str, callers: Sequence[_Caller]) -> Iterator[MachineWarning]:
+def _warnings(own: str, callers: Sequence[_Caller]) -> Iterator[Message]:
     if ufw.is_on():
         yield from _warn_of_blocked_callers(ufw.block, own, callers)
     if callers and (firewalld := Firewalld.find()):
         try:
             yield from _warn_of_blocked_callers(firewalld.block, own, callers)
         except UnreadableError as error:
-            yield MachineWarning(f"firewalld's rules are unchecked, because `{error}` has failed")
+            yield Message(f"firewalld's rules are unchecked, because `{error}` has failed")
 
 
 def _warn_of_blocked_callers(
     block_of: Callable[[PacketOrigin, Sequence[int]], Block | None],
     own: str,
     callers: Sequence[_Caller],
-) -> Iterator[MachineWarning]:
+) -> Iterator[Message]:
     """Yield warnings about blocked callers, grouping those that the same command would admit."""
     groups: dict[tuple[Block, bool], dict[str, str]] = {}
     for caller in callers:
@@ -87,7 +87,7 @@ def _warn_of_blocked_callers(
                 groups.setdefault((block, bool(caller.host)), {})[origin.source] = caller.name
     for (block, _), names in groups.items():
         first = f"{block.first}, then " if block.first else ""
-        yield MachineWarning(
+        yield Message(
             f"{block.summary} to {' and '.join(dict.fromkeys(names.values()))}. In a shell of root,"
             f" {first}run {_format_command(block.command, [*names])}"
         )

@@ -6,10 +6,10 @@ from functools import cache
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.advice.message import Message, Rank
 from etcd_component.agent.decide.timing import Timing, endangers_patroni, objection
 from etcd_component.agent.system import tcp
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.machine.finding import MachineWarning
 from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
@@ -19,11 +19,12 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import PreflightOptions
 
 
-def round_trips(subject: Subject) -> Iterator[MachineWarning]:
+def round_trips(subject: Subject) -> Iterator[Message]:
     """Warn if the heartbeat interval or the election timeout is too short for the network."""
     timing, trips = _timing(subject.options), measure(subject.options)
     if text := objection(timing, trips):
-        yield MachineWarning(text, is_urgent=endangers_patroni(timing, max(trips.values())))
+        is_urgent = endangers_patroni(timing, max(trips.values()))
+        yield Message(text, rank=Rank.URGENT if is_urgent else Rank.WARNING)
 
 
 @cache  # The preflight's summary uses the result again.

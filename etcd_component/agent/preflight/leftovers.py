@@ -10,12 +10,13 @@ from shlex import quote
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
 from etcd_component.agent.member.process import relay
 from etcd_component.agent.member.units import boot_drop_in, unit_pin, user_namespaces
 from etcd_component.agent.system import privileges
 from etcd_component.shared.io import files
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.service import SERVICE_USER
 
 if TYPE_CHECKING:
@@ -61,7 +62,7 @@ def user(_subject: Subject) -> Iterator[MachineFinding]:
             )
 
 
-def drop_ins(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
+def drop_ins(subject: Subject) -> Iterator[MachineFinding | Message]:
     """Check that no foreign drop-in changes how the unit starts."""
     unit = subject.paths.unit
     for path, is_general in _drop_ins_of(unit):
@@ -82,7 +83,7 @@ def drop_ins(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
                 _removal_remedy(path, unit, subject.options.name),
             )
         elif decisive or (keys and not is_general):
-            yield MachineWarning(f"{path} changes {unit} ({', '.join(keys)})")
+            yield Message(f"{path} changes {unit} ({', '.join(keys)})")
 
 
 def foreign_drop_ins(paths: Paths, loaded: Iterable[str]) -> tuple[str, ...]:

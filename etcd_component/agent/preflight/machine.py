@@ -10,11 +10,12 @@ from shlex import quote
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member.installation import software
 from etcd_component.agent.system import host, packages, process
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
 
@@ -74,14 +75,14 @@ def programs(subject: Subject) -> Iterator[MachineFinding]:
                 )
 
 
-def age_program(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
+def age_program(subject: Subject) -> Iterator[MachineFinding | Message]:
     """Check that the program `age`, which encrypts backups, is installed or can be installed."""
     if not subject.options.needs_age or process.exists("age"):
         return
     problem = "encrypted backups need the program age, which is not installed"
     is_available = packages.is_available("age")
     if is_available is None:
-        yield MachineWarning(
+        yield Message(
             f"{problem}, and the package repositories cannot be read now. If they lack it, the"
             " update fails; " + packages.WAYS_TO_AGE
         )
@@ -106,7 +107,7 @@ def upload_directory(subject: Subject) -> Iterator[MachineFinding]:
         )
 
 
-def clock(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
+def clock(subject: Subject) -> Iterator[MachineFinding | Message]:
     """Check that the clock agrees with that of the machine that runs Pulumi.
 
     Certificates are dated by that clock. If all nodes pass, their clocks agree with each other too.
@@ -124,7 +125,7 @@ def clock(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
         )
         yield MachineFinding(problem, decision.append_rule(decision.remedy))
     elif behind < -_A_LITTLE_EARLY:
-        yield MachineWarning(
+        yield Message(
             f"the clock is {-behind} s ahead of the time when this run started. If the run did not"
             " wait that long, synchronise the clock with chrony"
         )

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.message import Message
 from etcd_component.agent.member.units.unit_names import PACKAGES_UNIT
 from etcd_component.agent.system import dependents
 from etcd_component.shared.machine.dependent_units import CONFLICTS, select_running
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -15,7 +16,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.preflight.subject import Subject
 
 
-def dependent_units(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
+def dependent_units(subject: Subject) -> Iterator[MachineFinding | Message]:
     """Report the units that depend on the member's unit, or conflict with it.
 
     Only a new member is refused, and only if its start would stop a running unit. An existing
@@ -27,6 +28,4 @@ def dependent_units(subject: Subject) -> Iterator[MachineFinding | MachineWarnin
         found = dependents.find(unit)
         is_new = unit == own and not subject.has_joined
         stopped = select_running(found, CONFLICTS) if is_new else []
-        yield from (
-            each.finding if each in stopped else MachineWarning(str(each)) for each in found
-        )
+        yield from (each.finding if each in stopped else Message(str(each)) for each in found)

@@ -9,12 +9,13 @@ import sys
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.agent.etcd.own_address import WILDCARDS
 from etcd_component.agent.system import host, systemd, tcp
 from etcd_component.shared.io import files
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.node_services import EXPORTER
 from etcd_component.shared.members.peer import parse_peers
 
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 
-def address(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
+def address(subject: Subject) -> Iterator[MachineFinding | Message]:
     """Check that the address which the other members use is on this machine, or is forwarded."""
     desired = subject.options.address
     if not desired:
@@ -82,7 +83,7 @@ def listen_address(subject: Subject) -> Iterator[MachineFinding]:
 
 def _report_foreign_address(
     subject: Subject, resolved: list[str]
-) -> Iterator[MachineFinding | MachineWarning]:
+) -> Iterator[MachineFinding | Message]:
     desired, listen = subject.options.address, subject.options.listen_address
     own = host.own_addresses()
     if {tcp.normalize_address(address) for address in resolved} & set(own):
@@ -94,7 +95,7 @@ def _report_foreign_address(
     # to it.
     if listen in WILDCARDS or (listen and not tcp.normalize_address(desired)):
         if subject.claimed is None or subject.moves_from:
-            yield MachineWarning(
+            yield Message(
                 Text(
                     "{problem}, so it must be forwarded here. If the other members see connections"
                     " from this one come from another address, add that to {etcd_cert_names}",
@@ -145,7 +146,7 @@ def _lacks_private_network(address: str) -> bool:
     return not any(mask and number & mask == destination for destination, mask in routes)
 
 
-def source_address(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
+def source_address(subject: Subject) -> Iterator[MachineFinding | Message]:
     """Check that the certificate has the source addresses of connections to peer ports.
 
     etcd rejects a connection from any other address (`checkCertSAN` in `client/pkg/transport`). If
@@ -180,7 +181,7 @@ def source_address(subject: Subject) -> Iterator[MachineFinding | MachineWarning
     elif options.peers:
         # Warn only if --peers is given. Otherwise the certificate's names are not passed either, so
         # the warning could be false.
-        yield MachineWarning(Text("{problem}; {fix}", problem=problem, fix=fix))
+        yield Message(problem, fix)
 
 
 def _sources_matching(name: str, sources: set[str]) -> set[str]:
@@ -207,11 +208,11 @@ def ports(subject: Subject) -> Iterator[MachineFinding]:
         yield MachineFinding(f"the {what} port {port} is in use by {holder}", fix)
 
 
-def exporter_port(subject: Subject) -> Iterator[MachineWarning]:
+def exporter_port(subject: Subject) -> Iterator[Message]:
     """Warn if a program other than this instance's exporter uses the port for node metrics."""
     port = subject.options.exporter_port
     if port and (holder := holder_of_exporter_port(subject.paths, port)):
-        yield MachineWarning(
+        yield Message(
             Text(
                 "the port {port} for node metrics is in use by {holder}, so the update would fail."
                 " Stop that program, or change {etcd_exporter_port}",

@@ -11,10 +11,11 @@ from pathlib import Path
 from shlex import quote
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Command, Remedy
 from etcd_component.agent.member.installation import software
 from etcd_component.shared.io import files
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
@@ -27,7 +28,7 @@ _NOT_FOR_SERVICES = ("_home_t", "tmp_t", "tmpfs_t", "unlabeled_t")
 """The suffixes of the SELinux types of files from home and temporary directories."""
 
 
-def program(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
+def program(subject: Subject) -> Iterator[MachineFinding | Message]:
     """Check that a preinstalled etcd has a label that systemd can run.
 
     The other installation methods set the label themselves.
@@ -42,9 +43,7 @@ def program(subject: Subject) -> Iterator[MachineFinding | MachineWarning]:
     problem = f"{real} has the SELinux type {label}, so systemd cannot start it"
     relabel = Command(f"restorecon -v {quote(str(real))}", subject.options.name)
     fix = Remedy("run {relabel}", relabel=relabel)
-    yield (
-        MachineWarning(problem + "; " + fix) if subject.has_joined else MachineFinding(problem, fix)
-    )
+    yield (Message(problem, fix) if subject.has_joined else MachineFinding(problem, fix))
 
 
 def _type_of(path: str) -> str:

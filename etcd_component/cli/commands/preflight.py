@@ -167,7 +167,7 @@ def _review(plan: StackPlan) -> StackPlan:
         plan = sudo_settings.ask(plan, (each for each in machines if each.is_first))
         plan = checks.run_stages(plan, checks.CheckStage.SUDO)
     if plan.refusals:
-        raise InvalidInventory(each.as_error() for each in plan.refusals)
+        raise InvalidInventory(plan.errors)
     return plan
 
 

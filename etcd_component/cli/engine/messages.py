@@ -122,7 +122,7 @@ def _outlasts_update(value: Message) -> bool:
 def _after_success(value: Message) -> Message:
     if not value.afterwards:
         return value
-    return replace(value, headline=value.afterwards, details=(), remedy="")
+    return replace(value, text=value.afterwards, place="", details=(), remedy="")
 
 
 def _deduplicate(found: Iterable[Message]) -> list[Message]:

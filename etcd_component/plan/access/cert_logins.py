@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.etcd_api.auth import CERT_SUFFIX, declared_name
@@ -20,7 +21,6 @@ from etcd_component.plan.access.client_commands import recipients
 from etcd_component.plan.access.types import CertLoginsPlan
 from etcd_component.plan.pki import ca_renewal
 from etcd_component.plan.pki.types import TrustPlan
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.pki.certificates import LOGIN_UNIT, are_for_logins
 from etcd_component.state.records.cluster import ClusterRecord
@@ -45,7 +45,7 @@ def build_plan(previous: ClusterRecord, cluster: Cluster, trust: TrustPlan) -> C
     )
 
 
-def refuse_ordinary_ca(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_ordinary_ca(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse an update in which a member could take an ordinary certificate for a login."""
     settings, ordinary = plan.cluster.settings, plan.pki.trust.ordinary
     runs = bool(plan.previous.members or settings.adopt)
@@ -56,19 +56,19 @@ def refuse_ordinary_ca(plan: ClusterPlan) -> Iterator[PlanProblem]:
         yield _unfit_ca_problem(plan, ordinary[0])
 
 
-def refuse_shared_ca(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_shared_ca(stack: StackPlan) -> Iterator[Message]:
     """Refuse a CA with which another cluster of the configuration issues logins."""
     for plan in stack.clusters:
         yield from _refuse_ca_shared_with(plan, stack.configuration.clusters)
 
 
-def refuse_ca_of_other_calls(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_ca_of_other_calls(stack: StackPlan) -> Iterator[Message]:
     """Refuse a CA that also issues logins for a separately loaded cluster of the program."""
     for plan in stack.clusters:
         yield from _refuse_ca_shared_with(plan, stack.run.declared)
 
 
-def _refuse_ca_shared_with(plan: ClusterPlan, clusters: Iterable[Cluster]) -> Iterator[PlanProblem]:
+def _refuse_ca_shared_with(plan: ClusterPlan, clusters: Iterable[Cluster]) -> Iterator[Message]:
     settings = plan.cluster.settings
     if not (settings.allows_cert_logins and EXTERNAL in settings.authorities):
         return
@@ -80,7 +80,7 @@ def _refuse_ca_shared_with(plan: ClusterPlan, clusters: Iterable[Cluster]) -> It
             and theirs.issuer == EXTERNAL
         )
         if issues and ca_renewal.is_renewal(theirs.ca_cert or "", settings.ca_cert or ""):
-            yield PlanProblem(
+            yield Message.refusal(
                 plan.place,
                 Coded(
                     "login-ca-shared",
@@ -91,13 +91,13 @@ def _refuse_ca_shared_with(plan: ClusterPlan, clusters: Iterable[Cluster]) -> It
             )
 
 
-def warn_if_only_prepared(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warn_if_only_prepared(plan: ClusterPlan) -> Iterator[Message]:
     """Name the next step while the setting is `prepare`, which by itself changes nothing."""
     if plan.cluster.settings.cert_logins == PREPARE:
         step = by_hand(Action.OTHER, _next_step(plan))
-        remedy = Remedy("After this update, {step} (see {page})", step=step, page=_PAGE)
+        remedy = Remedy("after this update, {step} (see {page})", step=step, page=_PAGE)
         text = Coded("cert-logins-only-prepared", "no client can log in by certificate yet")
-        yield PlanProblem(plan.place, text, remedy, is_warning=True, separator=". ")
+        yield Message.warning(plan.place, text, remedy)
 
 
 def _next_step(plan: ClusterPlan) -> str:
@@ -124,7 +124,7 @@ def _installed_cas(plan: ClusterPlan) -> set[str]:
     return {*on_nodes, previous.pki.bundle, *previous.pki.signers} - {""}
 
 
-def _rotate_first_problem(plan: ClusterPlan) -> PlanProblem:
+def _rotate_first_problem(plan: ClusterPlan) -> Message:
     problem = Coded(
         "cert-logins-before-ca-rotation",
         "{etcd_cert_logins} cannot be true while members trust a CA that was made without it:"
@@ -148,12 +148,12 @@ def _rotate_first_problem(plan: ClusterPlan) -> PlanProblem:
         clients=join("", left_out),
         step=step,
     )
-    return PlanProblem(plan.place, problem, fix)
+    return Message.refusal(plan.place, problem, fix)
 
 
-def _unfit_ca_problem(plan: ClusterPlan, authority: Authority) -> PlanProblem:
+def _unfit_ca_problem(plan: ClusterPlan, authority: Authority) -> Message:
     if authority == EXTERNAL:
-        return PlanProblem(
+        return Message.refusal(
             plan.place,
             Coded(
                 "external-ca-not-for-logins",
@@ -175,7 +175,7 @@ def _unfit_ca_problem(plan: ClusterPlan, authority: Authority) -> PlanProblem:
     unused = max(each for each in settings.authorities if isinstance(each, int)) + 1
     trusted = tuple(unused if each == authority else each for each in settings.authorities)
     signing = Remedy(" and {etcd_ca_signing}", edit=Edit("etcd_ca_signing", unused))
-    return PlanProblem(
+    return Message.refusal(
         plan.place,
         Coded(
             "generated-ca-not-for-logins",

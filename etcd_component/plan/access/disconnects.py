@@ -4,10 +4,10 @@ from collections.abc import Iterator
 
 from etcd_component.advice import clients as table
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model import backup, defrag
 from etcd_component.plan.access.types import DisconnectPlan
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan, names_of
 from etcd_component.shared.access.names import Names
 from etcd_component.state.records.disconnects import UNTRIED, Disconnects
@@ -45,7 +45,7 @@ def _find_removed(plan: ClusterPlan) -> Names:
     return Names(users, roles).excluding(Names((*hold.users, backup.USER, defrag.USER), hold.roles))
 
 
-def warn_of_pending(stack: StackPlan) -> Iterator[PlanProblem]:
+def warn_of_pending(stack: StackPlan) -> Iterator[Message]:
     """In a preview, name the members whose connections an earlier update has left open."""
     for plan in stack.clusters if stack.run.is_preview else ():
         pending = plan.previous.access.disconnects.pending
@@ -57,7 +57,7 @@ def warn_of_pending(stack: StackPlan) -> Iterator[PlanProblem]:
                 names=join_words(restarting),
             )
             advice = by_hand(Action.LOOK, "the update does that if it is safe for Patroni")
-            yield PlanProblem(plan.place, text, advice, is_warning=True, afterwards="")
+            yield Message.warning(plan.place, text, advice, afterwards="")
         elif names:
             text = Coded(
                 "disconnect-pending",
@@ -65,4 +65,4 @@ def warn_of_pending(stack: StackPlan) -> Iterator[PlanProblem]:
                 names=join_words(names),
             )
             advice = by_hand(Action.LOOK, "the update closes the clients' connections there")
-            yield PlanProblem(plan.place, text, advice, is_warning=True, afterwards="")
+            yield Message.warning(plan.place, text, advice, afterwards="")

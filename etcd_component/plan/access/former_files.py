@@ -9,14 +9,13 @@ from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.model import Cluster, resource_names
 from etcd_component.model.expiry import describe_expiry, expires_soon
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.pki.revocations import serials_of
 from etcd_component.plan.pki.types import Certificates, FormerFilesPlan, RevocationPlan
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.pki.certificates import Certificate
@@ -87,7 +86,7 @@ def find_outdated(record: ClusterRecord) -> Mapping[str, OutdatedFiles]:
     return found
 
 
-def warn_of_failing_files(stack: StackPlan) -> Iterator[PlanProblem]:
+def warn_of_failing_files(stack: StackPlan) -> Iterator[Message]:
     """Warn of former files that have no endpoint left, or whose certificate ends soon."""
     for plan in stack.clusters:
         alike: dict[tuple[str, bool], list[str]] = {}
@@ -96,7 +95,7 @@ def warn_of_failing_files(stack: StackPlan) -> Iterator[PlanProblem]:
                 alike.setdefault(danger, []).append(name)
         for (text, is_minor), names in alike.items():
             subject = f"the client{'s' if names[1:] else ''} {some_of(names)}"
-            yield PlanProblem(
+            yield Message.warning(
                 plan.place,
                 Coded(
                     "former-client-files",
@@ -105,9 +104,7 @@ def warn_of_failing_files(stack: StackPlan) -> Iterator[PlanProblem]:
                     files=text,
                 ),
                 _remedy(ClientCommands.from_plan(stack, plan), plan, names),
-                is_warning=True,
                 rank=Rank.MINOR if is_minor else Rank.URGENT,
-                separator=". Fix: ",
             )
 
 

@@ -7,18 +7,18 @@ from collections.abc import Iterator
 from typing import Final
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import backup, defrag, resource_names
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 
 _TIMERS: Final = {backup.USER: Text("{etcd_backup}"), defrag.USER: Text("{etcd_defrag}")}
 """The parameter that declares the etcd user of the backup timer and of the defrag timer."""
 
 
-def warn_if_lowered(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warn_if_lowered(plan: ClusterPlan) -> Iterator[Message]:
     """Warn of each generation that is lower than in the state."""
     for counter, number, recorded in _counters(plan):
         if number < recorded:
@@ -31,7 +31,7 @@ def warn_if_lowered(plan: ClusterPlan) -> Iterator[PlanProblem]:
                 number=number,
             )
             fix = f"pull the current one, or set the generation to {recorded} again"
-            yield PlanProblem(plan.place, text, by_hand(Action.DECIDE, fix), is_warning=True)
+            yield Message.warning(plan.place, text, by_hand(Action.DECIDE, fix))
 
 
 def _counters(plan: ClusterPlan) -> Iterator[tuple[str, int, int]]:

@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.plan.access.types import RootPasswordPlan
 from etcd_component.plan.adoption import adopted_cluster
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
@@ -34,7 +34,7 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> RootPasswordPlan:
     )
 
 
-def refuse_unknown_password(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_unknown_password(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse an update that would not know root's current password."""
     previous, cluster = plan.previous, plan.cluster
     if adopted_cluster.is_undecided(previous, cluster):
@@ -54,10 +54,10 @@ def recorded(previous: ClusterRecord, cluster: Cluster) -> str:
     return previous.access.root_passwords.get(cluster.settings.root_password_generation, "")
 
 
-def unknown_former_problem(cluster: Cluster) -> PlanProblem:
+def unknown_former_problem(cluster: Cluster) -> Message:
     """Return the refusal for a cluster whose root never had the previous generation's password."""
     number = cluster.settings.root_password_generation
-    return PlanProblem(
+    return Message.refusal(
         f"cluster {cluster.name}",
         Coded(
             "root-generation-skipped",
@@ -76,7 +76,7 @@ def unknown_former_problem(cluster: Cluster) -> PlanProblem:
     )
 
 
-def unchanged_warning(cluster: Cluster, *, is_recorded: bool) -> PlanProblem:
+def unchanged_warning(cluster: Cluster, *, is_recorded: bool) -> Message:
     """Return the warning that a generation has the same password as the previous one.
 
     If the state has the generation already (`is_recorded`), its password is fixed, so the advice is
@@ -86,7 +86,7 @@ def unchanged_warning(cluster: Cluster, *, is_recorded: bool) -> PlanProblem:
     fix = Text("change {etcd_root_password}, or delete it to have one generated")
     if is_recorded:
         fix += Text(", and raise {etcd_root_password_generation} to {next}", next=number + 1)
-    return PlanProblem(
+    return Message.warning(
         f"cluster {cluster.name}",
         Coded(
             "root-password-unchanged",
@@ -96,15 +96,14 @@ def unchanged_warning(cluster: Cluster, *, is_recorded: bool) -> PlanProblem:
             former=number - 1,
         ),
         by_hand(Action.OTHER, fix),
-        is_warning=True,
     )
 
 
-def check_against_current(cluster: Cluster, current: str) -> PlanProblem | None:
+def check_against_current(cluster: Cluster, current: str) -> Message | None:
     """Return a refusal if the configured password differs from its generation's `current` one."""
     settings, number = cluster.settings, cluster.settings.root_password_generation
     if settings.root_password not in (None, current):
-        return PlanProblem(
+        return Message.refusal(
             f"cluster {cluster.name}",
             Coded(
                 "root-password-without-generation",

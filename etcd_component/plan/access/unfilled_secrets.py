@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from typing import Final
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import parameter
 from etcd_component.inventory.values.references import is_unfilled
 from etcd_component.model import Cluster, Login
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.settings.plain_backups import recorded_settings
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.state.records.stack import StackRecord
@@ -22,7 +22,7 @@ _PROXY_LOGIN: Final = "etcd_proxy_login"
 _S3_KEYS: Final = ("access_key", "secret_key")
 
 
-def refuse_new(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_new(stack: StackPlan) -> Iterator[Message]:
     """Refuse each secret that is an unfilled reference, and only warn if it may be in use."""
     for plan in stack.clusters:
         if not stack.run.may_update(plan.cluster.name):
@@ -37,7 +37,9 @@ def refuse_new(stack: StackPlan) -> Iterator[PlanProblem]:
                 be="is" if is_in_use else "would be",
             )
             fix = "change it in a later update" if is_in_use else "set the real value as a secret"
-            yield PlanProblem(plan.place, text, by_hand(Action.OTHER, fix), is_warning=is_in_use)
+            yield Message.refusal(
+                plan.place, text, by_hand(Action.OTHER, fix), only_warns=is_in_use
+            )
 
 
 def _find_unfilled(cluster: Cluster) -> dict[str, str]:

@@ -4,16 +4,16 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.pki import certificates
 from etcd_component.text.words import join_words
 
 
-def refuse_unsupported_edits(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_unsupported_edits(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse edits that turn authentication off, or need a certificate that cannot be issued."""
     # Skip these checks before an adoption has begun, because its inspection of the members compares
     # them with the inventory.
@@ -22,9 +22,9 @@ def refuse_unsupported_edits(plan: ClusterPlan) -> Iterator[PlanProblem]:
         yield from _refuse_missing_ca_key(plan)
 
 
-def _refuse_auth_off(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def _refuse_auth_off(plan: ClusterPlan) -> Iterator[Message]:
     if not (plan.cluster.settings.requires_login or plan.previous.adoption.is_auth_off):
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "auth-turned-off",
@@ -39,13 +39,13 @@ def _refuse_auth_off(plan: ClusterPlan) -> Iterator[PlanProblem]:
         )
 
 
-def _refuse_missing_ca_key(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def _refuse_missing_ca_key(plan: ClusterPlan) -> Iterator[Message]:
     cluster = plan.cluster
     if not cluster.settings.keeps_certificates:
         return
     record = plan.previous.adoption.found
     if record is None or plan.previous.has_issued_certificates:
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "ca-key-missing",
@@ -55,7 +55,7 @@ def _refuse_missing_ca_key(plan: ClusterPlan) -> Iterator[PlanProblem]:
             by_hand(Action.OTHER, Text("set it as a secret, or restore {etcd_ca_signing}")),
         )
     elif new := [each.name for each in cluster.present if each.name not in record.members]:
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "join-without-ca-key",
@@ -69,7 +69,7 @@ def _refuse_missing_ca_key(plan: ClusterPlan) -> Iterator[PlanProblem]:
         )
 
 
-def warn_if_auth_is_off(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warn_if_auth_is_off(plan: ClusterPlan) -> Iterator[Message]:
     """Warn in every preview and update until authentication is on."""
     if not plan.cluster.settings.requires_login:
         text = Coded(
@@ -77,15 +77,15 @@ def warn_if_auth_is_off(plan: ClusterPlan) -> Iterator[PlanProblem]:
             "authentication is off, so any client with a certificate has full access",
         )
         remedy = Remedy(
-            "Declare the clients in {clients}, {logins}, then set {auth}",
+            "declare the clients in {clients}, {logins}, then set {auth}",
             clients=Edit("etcd_clients", EditKind.SET),
             logins=by_hand(Action.OTHER, "give them their logins"),
             auth=Edit("etcd_auth", True),
         )
-        yield PlanProblem(plan.place, text, remedy, is_warning=True, separator=". ")
+        yield Message.warning(plan.place, text, remedy)
 
 
-def warn_of_expiring_certificates(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warn_of_expiring_certificates(plan: ClusterPlan) -> Iterator[Message]:
     """Warn of certificates from before the adoption that are due for renewal.
 
     Without the key of their CA, the update cannot renew them.
@@ -110,7 +110,7 @@ def warn_of_expiring_certificates(plan: ClusterPlan) -> Iterator[PlanProblem]:
             key=Edit("etcd_ca_key", EditKind.SET),
             rotate=_rotation_advice(plan.cluster),
         )
-        yield PlanProblem(plan.place, text, remedy, is_warning=True, separator=". Fix: ")
+        yield Message.warning(plan.place, text, remedy)
 
 
 def _rotation_advice(cluster: Cluster) -> str:

@@ -3,19 +3,19 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import releases
 from etcd_component.model.adoption import Adoption
 from etcd_component.plan.adoption import adopted_cluster
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.text.words import join_words
 
 
-def refuse_from_state(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_from_state(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse the edits that the state alone rules out, without observing the nodes."""
     previous = plan.previous
     recorded = previous.adoption.found
@@ -28,10 +28,10 @@ def refuse_from_state(plan: ClusterPlan) -> Iterator[PlanProblem]:
         yield from _refuse_lost_members(plan)
 
 
-def _refuse_own_cluster(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def _refuse_own_cluster(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse to adopt a cluster that this stack has created, or has begun to create."""
     if plan.previous.members or plan.unfinished_destroy:
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "adoption-of-own-cluster",
@@ -46,7 +46,7 @@ def _refuse_own_cluster(plan: ClusterPlan) -> Iterator[PlanProblem]:
     elif claimed := [
         each.name for each in plan.cluster.present if plan.previous.instance(each.name).claim
     ]:
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "adoption-after-installation",
@@ -61,13 +61,13 @@ def _refuse_own_cluster(plan: ClusterPlan) -> Iterator[PlanProblem]:
         )
 
 
-def _refuse_lost_members(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def _refuse_lost_members(plan: ClusterPlan) -> Iterator[Message]:
     lost = [each.name for each in plan.cluster.instances if each.lost]
     if (
         lost
         and (decision := table.decide_during(Operation.ADOPTION, Operation.REMOVE_LOST)).is_refused
     ):
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "adoption-with-lost-members",
@@ -85,10 +85,10 @@ def _refuse_lost_members(plan: ClusterPlan) -> Iterator[PlanProblem]:
         )
 
 
-def _refuse_after_adoption(plan: ClusterPlan, recorded: Adoption) -> Iterator[PlanProblem]:
+def _refuse_after_adoption(plan: ClusterPlan, recorded: Adoption) -> Iterator[Message]:
     settings = plan.cluster.settings
     if settings.adopt not in (None, recorded.cluster_id):
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "adoption-of-second-cluster",
@@ -105,7 +105,7 @@ def _refuse_after_adoption(plan: ClusterPlan, recorded: Adoption) -> Iterator[Pl
         each.name for each in plan.cluster.present if not plan.previous.instance(each.name).binary
     ]
     if new and settings.install in {"archive", "upload"} and not settings.archive_sha256:
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "archive-checksum-unknown",

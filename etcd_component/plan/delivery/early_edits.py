@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from etcd_component.advice import clients as table
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
@@ -21,7 +21,6 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.instructions import note_blocked_recovery, setting_to_accept
 from etcd_component.plan.patroni.risk import RESUME
 from etcd_component.plan.pki import trust_change
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.access.hold import lasting_user
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -55,7 +54,7 @@ def needs_inspection(plan: ClusterPlan) -> bool:
     return (may_matter and invalidations.may_wait(plan)) or bool(invalidations.find_all(plan))
 
 
-def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
+def refusals(stack: StackPlan) -> Iterator[Message]:
     """Refuse to end a CA or a certificate until each server is seen to work without it."""
     for plan in stack.clusters:
         seen = Evidence(stack, plan)
@@ -69,12 +68,12 @@ def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
                 lines = join(
                     _NEXT_LINE, [*map(str, found), *_ways_out(plan, seen, invalidation, found)]
                 )
-                yield PlanProblem(
+                yield Message.refusal(
                     plan.place, text, by_hand(Action.DECIDE, "these are not ready:\n  " + lines)
                 )
 
 
-def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
+def warnings(stack: StackPlan) -> Iterator[Message]:
     """Warn of the servers that an edit may lock out, if the edit is not refused.
 
     That is the case if the user has accepted a demotion, or if some member has the edit already.
@@ -91,12 +90,10 @@ def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
                 lines = by_hand(Action.DECIDE, join(_NEXT_LINE, [*map(str, found), steps]))
                 text = Coded(
                     "client-servers-left-behind",
-                    "{event}, although these are not ready, and may be locked out",
+                    "{event}, although these are not ready, and may be locked out:",
                     event=invalidation.event,
                 )
-                yield PlanProblem(
-                    plan.place, text, lines, is_warning=True, rank=Rank.URGENT, separator=":\n  "
-                )
+                yield Message.warning(plan.place, text, lines, rank=Rank.URGENT)
 
 
 class Evidence:

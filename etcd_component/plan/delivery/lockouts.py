@@ -10,14 +10,13 @@ from dataclasses import replace
 
 from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
 from etcd_component.plan.delivery import verification
 from etcd_component.plan.delivery.types import CredentialRotation
 from etcd_component.plan.delivery.verification import Reports, ServerObstacle
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import (
@@ -43,7 +42,7 @@ def are_predicted(plan: ClusterPlan) -> bool:
     return bool(is_accepted) and not plan.may_recover
 
 
-def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
+def warnings(stack: StackPlan) -> Iterator[Message]:
     """Warn of the servers that will still have credentials which this update ends."""
     for plan in filter(are_predicted, stack.clusters):
         view = stack.observed.patroni.get(plan.cluster.name)
@@ -59,11 +58,11 @@ def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
 
 def _warning(
     plan: ClusterPlan, rotation: CredentialRotation, found: list[ServerObstacle]
-) -> PlanProblem:
+) -> Message:
     text = Coded(
         "rotation-locks-out",
         "{etcd_accept_demotion} ends the former credentials of {client}, so these are locked out"
-        " if they still use them",
+        " if they still use them:",
         client=rotation.client,
     )
     harm = "vip-manager then follows no failover"
@@ -73,9 +72,7 @@ def _warning(
     lines = by_hand(Action.DECIDE, join(".\n  ", [*(each.text for each in found), way]))
     # Drop this warning after the update (`afterwards`), because the update then reports which
     # servers were in fact locked out.
-    return PlanProblem(
-        plan.place, text, lines, is_warning=True, rank=Rank.URGENT, separator=":\n  ", afterwards=""
-    )
+    return Message.warning(plan.place, text, lines, rank=Rank.URGENT, afterwards="")
 
 
 def _obstacles(

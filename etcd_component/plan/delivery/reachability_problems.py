@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.database_servers import BEFORE_RESTART
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.plan import recovery
@@ -21,7 +21,6 @@ from etcd_component.plan.delivery.reachability_types import (
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.patroni.risk import Objection
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.protocol.delivery import ProbeFailure
 from etcd_component.text.words import inflect, join_words, sentence
@@ -82,7 +81,7 @@ def objections_to_disconnect(
             yield Objection(text, [each.scope], ["first " + advise_all([each])])
 
 
-def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
+def warnings(stack: StackPlan) -> Iterator[Message]:
     """Warn of the Patronis that no check can see, and in a preview of a failure that comes late."""
     for plan in map(stack.cluster, stack.observed.logins):
         steps, accepted = recovery.classify(stack, plan), plan.cluster.settings.accept_demotion
@@ -93,7 +92,7 @@ def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
                 yield from warn_of_unseen(plan, step, seen.excluding(accepted))
 
 
-def refuse_removal(plan: ClusterPlan, check: RemovalCheck) -> PlanProblem | None:
+def refuse_removal(plan: ClusterPlan, check: RemovalCheck) -> Message | None:
     """Return why the voters must not leave now, or None if they may."""
     if endangered := check.seen.endangered_by(check.step):
         causes, advice = describe_all(endangered), advise_all(endangered)
@@ -113,30 +112,26 @@ def refuse_removal(plan: ClusterPlan, check: RemovalCheck) -> PlanProblem | None
     accept = setting_to_accept(sorted({*scopes}), plan.cluster.settings.accept_demotion)
     remedy = Remedy("{advice}, and run {up} again", advice=advice, up=UP)
     alternative = "to accept that Patroni loses etcd instead, set " + accept
-    return PlanProblem(plan.place, text, remedy.with_alternatives(alternative))
+    return Message.refusal(plan.place, text, remedy.with_alternatives(alternative))
 
 
-def warn_of_unseen(
-    plan: ClusterPlan, step: Interruption, seen: Reachability
-) -> Iterator[PlanProblem]:
+def warn_of_unseen(plan: ClusterPlan, step: Interruption, seen: Reachability) -> Iterator[Message]:
     """Warn of the Patronis that no check can see, if voters leave their endpoints for good."""
     unseen = [each for each in seen.unchecked if each.obstacle.is_lasting]
     if unseen and step.voters and not step.is_brief:
         text = Coded(
             "reachability-unchecked",
-            "it was not checked that Patroni still reaches etcd after {step}: {reasons}",
+            "it was not checked that Patroni still reaches etcd after {step}: {reasons}.",
             step=str(step),
             reasons=join("; ", dict.fromkeys(map(_describe, unseen))),
         )
         advice = join(". ", dict.fromkeys(_CHECKS_BY_HAND[each.obstacle] for each in unseen))
-        yield PlanProblem(
-            plan.place, text, by_hand(Action.LOOK, advice), is_warning=True, separator=". "
-        )
+        yield Message.warning(plan.place, text, by_hand(Action.LOOK, advice))
 
 
 def warn_of_new_voters(
     plan: ClusterPlan, failures: Mapping[str, Collection[ProbeFailure]]
-) -> Iterator[PlanProblem]:
+) -> Iterator[Message]:
     """Warn of each server that cannot reach a new voter. `failures` is keyed by its address."""
     for address, own in failures.items():
         missed = {
@@ -155,7 +150,7 @@ def warn_of_new_voters(
             )
             advice = advise_on_failures(address, [*missed.values()])
             remedy = Remedy("unless that is on purpose, {advice}", advice=advice)
-            yield PlanProblem(plan.place, text, remedy, is_warning=True)
+            yield Message.warning(plan.place, text, remedy)
 
 
 def describe_failures(failures: Mapping[str, ProbeFailure]) -> str:
@@ -207,7 +202,7 @@ def _has_no_connection(patroni: Reach | Unchecked) -> bool:
 
 def _warn_of_late_refusal(
     plan: ClusterPlan, step: Interruption, seen: Reachability
-) -> Iterator[PlanProblem]:
+) -> Iterator[Message]:
     endangered = seen.endangered_by(step)
     if pending := [each for each in endangered if reachability.is_decided_later(step, each)]:
         text = Coded(
@@ -218,8 +213,8 @@ def _warn_of_late_refusal(
             new=" or ".join(step.arriving),
             causes=describe_all(pending),
         )
-        yield PlanProblem(
-            plan.place, text, advise_all(pending), is_warning=True, rank=Rank.URGENT, afterwards=""
+        yield Message.warning(
+            plan.place, text, advise_all(pending), rank=Rank.URGENT, afterwards=""
         )
 
 

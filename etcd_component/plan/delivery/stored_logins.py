@@ -7,7 +7,7 @@ demotes its primary. `login_verdicts` decides which are, and `plan.patroni.rule`
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.plan import recovery
@@ -15,7 +15,6 @@ from etcd_component.plan.delivery import login_verdicts, tokens, verification
 from etcd_component.plan.delivery.login_verdicts import Patroni, Trial, Verdict, trials_of
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.risk import Objection
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.text.words import join_words
@@ -66,7 +65,7 @@ def renewed_clients(stack: StackPlan, plan: ClusterPlan) -> list[str]:
     return login_verdicts.renewed_clients(plan, trials_of(login_verdicts.find_blocking(plan, seen)))
 
 
-def warnings(stack: StackPlan, plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warnings(stack: StackPlan, plan: ClusterPlan) -> Iterator[Message]:
     """Warn of each Patroni that is unsafe or unknown, in an update that goes on."""
     if (seen := stack.observed.logins.get(plan.cluster.name)) is None:
         return
@@ -78,14 +77,14 @@ def warnings(stack: StackPlan, plan: ClusterPlan) -> Iterator[PlanProblem]:
             scopes=_join_scope_names(unsafe),
         )
         advice = by_hand(Action.DECIDE, _corrections(seen, unsafe))
-        yield PlanProblem(plan.place, text, advice, is_warning=True, rank=Rank.URGENT)
+        yield Message.warning(plan.place, text, advice, rank=Rank.URGENT)
     unknown = login_verdicts.with_verdict(Verdict.UNKNOWN, plan, seen)
     if not recovery.classify(stack, plan).has_ordinary:
         unknown += login_verdicts.with_verdict(Verdict.SILENT, plan, seen)
     if seen.skipped or unknown:
         text = Coded(
             "stored-login-unchecked",
-            "it was not checked that each Patroni in `hosts` can log in again: {reasons}",
+            "it was not checked that each Patroni in `hosts` can log in again: {reasons}.",
             reasons=seen.skipped or join("; ", _why_unknown(plan, seen, unknown)),
         )
         demotion = "A Patroni whose login fails demotes its primary. "
@@ -93,7 +92,7 @@ def warnings(stack: StackPlan, plan: ClusterPlan) -> Iterator[PlanProblem]:
         check = Text("{etcd-cluster:status} tries the logins on the servers in `hosts`")
         advice = by_hand(Action.LOOK, harm + check)
         rank = Rank.URGENT if harm else Rank.WARNING
-        yield PlanProblem(plan.place, text, advice, is_warning=True, rank=rank, separator=". ")
+        yield Message.warning(plan.place, text, advice, rank=rank)
 
 
 def fault(trial: Trial) -> str:

@@ -6,8 +6,8 @@ until all of the client's `hosts` use the new one.
 
 from dataclasses import dataclass, field
 
+from etcd_component.advice.message import Message
 from etcd_component.model import Client
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.shared.access.hold import Hold
 from etcd_component.state.records.credential_rotation import CredentialRotation, CredentialRotations
 
@@ -31,7 +31,7 @@ class Deferral:
 
     Pulumi itself would not remove them, because a failed update deletes nothing.
     """
-    problem: PlanProblem
+    problem: Message
     """The error with which the update ends."""
 
 

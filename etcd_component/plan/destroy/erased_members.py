@@ -13,9 +13,9 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import DESTROY, UP, Action, Edit, Manual, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.shared.operations import table
@@ -165,7 +165,7 @@ def warning(record: ClusterRecord, *, shares_stack: bool) -> str:
     )
 
 
-def refuse_without_credentials(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_without_credentials(stack: StackPlan) -> Iterator[Message]:
     """Refuse to update a cluster whose root password a destroy has deleted from the state."""
     decision = table.decide_during(Operation.DESTROY, Operation.REVERT, is_irreversible=True)
     for plan in stack.clusters:
@@ -188,4 +188,4 @@ def refuse_without_credentials(stack: StackPlan) -> Iterator[PlanProblem]:
                 names=names,
             )
             remedy = decision.remedy
-        yield PlanProblem(plan.place, text, decision.append_rule(remedy))
+        yield Message.refusal(plan.place, text, decision.append_rule(remedy))

@@ -7,9 +7,9 @@ such scripts until its first update has finished, so a removal could not run on 
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.model import Monitor, resource_names
 from etcd_component.plan.engine import review_scope
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
@@ -23,7 +23,7 @@ def migrating_clusters(previous: StackRecord) -> list[str]:
     return [name for name, each in previous.clusters.items() if each.is_migrating]
 
 
-def refuse_early_removal(plan: StackPlan) -> Iterator[PlanProblem]:
+def refuse_early_removal(plan: StackPlan) -> Iterator[Message]:
     """Refuse any removal during a migration.
 
     A missing monitor counts as removed only if this configuration describes the whole stack.
@@ -42,7 +42,7 @@ def refuse_early_removal(plan: StackPlan) -> Iterator[PlanProblem]:
     decisions = [(what, table.decide_during(Operation.MIGRATION, asked)) for what, asked in removed]
     if refused := [(what, decision) for what, decision in decisions if decision.is_refused]:
         _, first = refused[0]
-        yield PlanProblem(
+        yield Message.refusal(
             "the first update after the migration from release 0.1",
             Coded(
                 "removal-during-migration",

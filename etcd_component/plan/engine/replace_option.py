@@ -10,11 +10,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Self
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.state.records.stack import ResourceRecord, StackRecord
 
@@ -37,12 +37,12 @@ class RefusedReplacement(InvalidInventory):
         owned: dict[str, list[ResourceRecord]] = {}
         for resource in replaced_resources(plan):
             owned.setdefault(_owner_of(resource, plan.previous), []).append(resource)
-        error = cls(each.as_error() for each in plan.refusals)
+        error = cls(plan.errors)
         error.subject = ", ".join(name for name in sorted(owned) if _errors(owned[name]))
         return error
 
 
-def refuse_unsafe(plan: StackPlan) -> tuple[PlanProblem, ...]:
+def refuse_unsafe(plan: StackPlan) -> tuple[Message, ...]:
     """Refuse the resources that are tainted or named by `--replace`, and must not be replaced."""
     return _errors(replaced_resources(plan))
 
@@ -73,9 +73,9 @@ def _owner_of(resource: ResourceRecord, previous: StackRecord) -> str:
     return f"cluster {clusters[max(prefixes, key=len)]}" if prefixes else "stack"
 
 
-def _errors(replaced: Sequence[ResourceRecord]) -> tuple[PlanProblem, ...]:
+def _errors(replaced: Sequence[ResourceRecord]) -> tuple[Message, ...]:
     errors = [
-        PlanProblem(_location(resource), *objection)
+        Message.refusal(_location(resource), *objection)
         for resource in replaced
         if (objection := _objection(resource))
     ]
@@ -150,7 +150,7 @@ def _advise_undo(resource: ResourceRecord) -> Remedy:
     return by_hand(Action.OTHER, "omit the option")
 
 
-def _refuse_several_members(replaced: Iterable[ResourceRecord]) -> Iterator[PlanProblem]:
+def _refuse_several_members(replaced: Iterable[ResourceRecord]) -> Iterator[Message]:
     """Refuse to replace several members of a cluster, which would all leave at the same time."""
     clusters: dict[str, list[str]] = {}
     for resource in replaced:
@@ -158,7 +158,7 @@ def _refuse_several_members(replaced: Iterable[ResourceRecord]) -> Iterator[Plan
             clusters.setdefault(instance.rpartition("-")[0], []).append(instance)
     for cluster, members in clusters.items():
         if len(members) > 1:
-            yield PlanProblem(
+            yield Message.refusal(
                 f"--replace of {', '.join(sorted(members))}",
                 Coded(
                     "replacement-of-several-members",

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.text.words import join_words
 
@@ -25,7 +25,7 @@ def advise_real_removal(subject: str = "it") -> Remedy:
     )
 
 
-def warn_if_still_in_effect(stack: StackPlan) -> Iterator[PlanProblem]:
+def warn_if_still_in_effect(stack: StackPlan) -> Iterator[Message]:
     """Warn of users, roles and services that Pulumi drops from the state but does not remove."""
     for plan in stack.clusters:
         declared = {each.name for each in plan.present}
@@ -39,12 +39,10 @@ def warn_if_still_in_effect(stack: StackPlan) -> Iterator[PlanProblem]:
             are, stay, them = ("are", "STAY", "them") if names[1:] else ("is", "STAYS", "it")
             text = Coded(
                 "retained-still-in-effect",
-                "{names} {are} {removed}, and {stay} IN EFFECT",
+                "{names} {are} {removed}, and {stay} IN EFFECT.",
                 names=join_words(names),
                 are=are,
                 removed=STATE_ONLY,
                 stay=stay,
             )
-            yield PlanProblem(
-                plan.place, text, advise_real_removal(them), is_warning=True, separator=". "
-            )
+            yield Message.warning(plan.place, text, advise_real_removal(them))

@@ -7,9 +7,9 @@ cluster. Each call is reviewed alone, so a cluster that it lacks is not necessar
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.inventory.checks import cross_checks
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.state.records.stack import StackRecord
 
@@ -34,13 +34,13 @@ def records_under_review(plan: StackPlan) -> StackRecord:
     return plan.previous.with_only(displaced | {each.name for each in clusters})
 
 
-def refuse_clash_with_other_calls(plan: StackPlan) -> Iterator[PlanProblem]:
+def refuse_clash_with_other_calls(plan: StackPlan) -> Iterator[Message]:
     """Refuse a name, port or directory that a cluster of another call already has."""
     for error in cross_checks.find_conflicts_between_loads(
         plan.configuration.clusters, plan.run.declared
     ):
         text = Coded("clash-with-other-call", "{reason}", reason=error.problem)
-        yield PlanProblem(error.location, text, by_hand(Action.OTHER, error.fix))
+        yield Message.refusal(error.location, text, by_hand(Action.OTHER, error.fix))
 
 
 def advise_on_other_clusters(stack: StackPlan, plan: ClusterPlan) -> Iterator[str]:

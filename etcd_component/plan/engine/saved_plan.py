@@ -8,10 +8,10 @@ the plan, after changing other resources. Refusing beforehand avoids that half-d
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Login, Monitor, resource_names, resource_types
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.machine.node_services import LEADER_ZONE
 from etcd_component.state.records.cluster import ClusterRecord
@@ -20,7 +20,7 @@ from etcd_component.state.records.stack import StackRecord
 from etcd_component.state.saved_plan import SavedPlan
 
 
-def refuse_changed_values(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_changed_values(stack: StackPlan) -> Iterator[Message]:
     """Refuse each value that differs from the state, although the saved plan keeps it."""
     previous, configuration, plan = stack.previous, stack.configuration, stack.run.saved_plan
     if not plan or configuration.unknown:
@@ -33,7 +33,7 @@ def refuse_changed_values(stack: StackPlan) -> Iterator[PlanProblem]:
     if configuration.monitor and not configuration.monitor.lost:
         found += _monitor_changes(previous, configuration.monitor, plan)
     for subject, value in found:
-        yield PlanProblem(
+        yield Message.refusal(
             subject,
             Coded(
                 "saved-plan-outdated",

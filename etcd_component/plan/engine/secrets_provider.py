@@ -6,9 +6,9 @@ the state only in the preview, and `etcd-cluster` compares the two before it sta
 """
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.state.records.secrets_provider import SecretsProvider
 
 
@@ -18,7 +18,7 @@ def compare(
     declared: SecretsProvider | None,
     *,
     has_begun: bool = False,
-) -> PlanProblem | None:
+) -> Message | None:
     """Return a refusal if an update would replace the state's key service by a passphrase.
 
     `has_begun` says that Pulumi already runs the update. A different key of a key service only
@@ -36,11 +36,11 @@ def compare(
         "the stack file has another encryption key than the state, and an update encrypts the state"
         " with the file's key",
     )
-    fix = "Unless you have imported an earlier state, pull the current stack file first"
-    return PlanProblem("", text, by_hand(Action.DECIDE, fix), is_warning=True, separator=". ")
+    fix = "unless you have imported an earlier state, pull the current stack file first"
+    return Message.warning("", text, by_hand(Action.DECIDE, fix))
 
 
-def _passphrase_returns(stack: str, *, has_begun: bool) -> PlanProblem:
+def _passphrase_returns(stack: str, *, has_begun: bool) -> Message:
     if has_begun:
         text = Coded(
             "passphrase-returned",
@@ -62,4 +62,4 @@ def _passphrase_returns(stack: str, *, has_begun: bool) -> PlanProblem:
         pull=pull,
         stack=stack,
     )
-    return PlanProblem(f"stack {stack}", text, by_hand(Action.DECIDE, fix), separator=". Fix: ")
+    return Message.refusal(f"stack {stack}", text, by_hand(Action.DECIDE, fix))

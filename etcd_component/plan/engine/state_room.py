@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Final
 
+from etcd_component.advice.message import Message
 from etcd_component.plan import recovery
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 
 _MEMBER_BYTES: Final = 350 * 1024
@@ -16,12 +16,12 @@ def growth(stack: StackPlan) -> int:
     return _MEMBER_BYTES * sum(len(plan.joining) for plan in stack.clusters)
 
 
-def refuse_without_room(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_without_room(stack: StackPlan) -> Iterator[Message]:
     """Refuse an update if the disk of its state is nearly full. Only warn in a recovery."""
     if (shortage := stack.observed.state_shortage) and not recovery.is_bystander(stack):
         is_warning = recovery.is_exempt(stack)
         remedy = shortage.remedy if is_warning else shortage.remedy + ", and repeat the command"
-        yield PlanProblem("", shortage.danger, remedy, is_warning=is_warning, separator=". Fix: ")
+        yield Message.refusal("", shortage.danger, remedy, only_warns=is_warning)
 
 
 def may_wait(stack: StackPlan) -> bool:

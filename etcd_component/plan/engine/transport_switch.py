@@ -10,17 +10,17 @@ from collections.abc import Iterator
 from itertools import islice
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import UP, Action, Command, Manual, Remedy, by_hand
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, parameter
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.model.login import Transport
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.state.records.stack import StackRecord
 
 
-def refuse_unconverted(plan: StackPlan) -> Iterator[PlanProblem]:
+def refuse_unconverted(plan: StackPlan) -> Iterator[Message]:
     """Refuse the first component whose transport differs from the state.
 
     One refusal is enough, because an inventory sets one transport for all components.
@@ -31,9 +31,7 @@ def refuse_unconverted(plan: StackPlan) -> Iterator[PlanProblem]:
     yield from islice(filter(None, problems), 1)
 
 
-def check_component(
-    previous: StackRecord, model: Cluster | Monitor, stack: str
-) -> PlanProblem | None:
+def check_component(previous: StackRecord, model: Cluster | Monitor, stack: str) -> Message | None:
     """Return the refusal for a cluster or the monitor; None if its transport is unchanged.
 
     Lost machines are ignored, because their steps keep the transport of their component.
@@ -50,7 +48,7 @@ def check_component(
     asked = {node.login.transport for node in nodes}
     if len(asked) > 1:
         text = Coded("mixed-transports", "the logins of its nodes have different transports")
-        return PlanProblem(place, text, by_hand(Action.OTHER, "give them all the same one"))
+        return Message.refusal(place, text, by_hand(Action.OTHER, "give them all the same one"))
     if not asked or recorded <= asked:
         return None
     (wanted,), (former,) = asked, recorded - asked
@@ -69,9 +67,7 @@ def check_component(
         flags += ["--ssh-key", shlex.quote(key_file)]
     command = Command(" ".join(filter(None, ["etcd-cluster switch-transport", stack, *flags])))
     remedy = Remedy("to switch, run {command}, and then {up}", command=command, up=UP)
-    return PlanProblem(
-        place, text, remedy.with_alternatives(_advise_undo(former)), separator=". Fix: "
-    )
+    return Message.refusal(place, text, remedy.with_alternatives(_advise_undo(former)))
 
 
 def _advise_undo(former: Transport) -> Remedy:

@@ -9,11 +9,11 @@ from dataclasses import replace
 from typing import Final
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model.resource_names import MONITOR
 from etcd_component.plan.observations import SilentPort, UploadTrial
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 
 _OTHER_LOGIN: Final = Text(
@@ -22,13 +22,13 @@ _OTHER_LOGIN: Final = Text(
 )
 
 
-def refuse_silent_ports(plan: StackPlan) -> Iterator[PlanProblem]:
+def refuse_silent_ports(plan: StackPlan) -> Iterator[Message]:
     """Refuse an update while an SSH port accepts connections and sends no banner."""
     for port in plan.observed.silent_ports:
         yield _warning_in_preview(plan, _port_problem(port))
 
 
-def refuse_failing_uploads(plan: StackPlan) -> Iterator[PlanProblem]:
+def refuse_failing_uploads(plan: StackPlan) -> Iterator[Message]:
     """Refuse an update that could not upload its files."""
     for name, trial in plan.observed.uploads.items():
         for problem in upload_problems(
@@ -37,14 +37,14 @@ def refuse_failing_uploads(plan: StackPlan) -> Iterator[PlanProblem]:
             yield _warning_in_preview(plan, problem)
 
 
-def _warning_in_preview(plan: StackPlan, problem: PlanProblem) -> PlanProblem:
+def _warning_in_preview(plan: StackPlan, problem: Message) -> Message:
     if not plan.run.is_preview:
         return problem
     remedy = problem.remedy + ". An update is refused until then"
-    return replace(problem, remedy=remedy, is_warning=True)
+    return replace(problem, remedy=remedy, is_refusal=False)
 
 
-def _port_problem(port: SilentPort) -> PlanProblem:
+def _port_problem(port: SilentPort) -> Message:
     address = f"[{port.host}]:{port.port}" if ":" in port.host else f"{port.host}:{port.port}"
     users = ", ".join("the monitor" if name == MONITOR else name for name in port.users)
     subject = f"{users} at {address}"
@@ -60,8 +60,8 @@ def _port_problem(port: SilentPort) -> PlanProblem:
         where = Text(
             "({ansible_host}, {ansible_port}); if it is gone for good, set `{etcd_lost:true}`"
         )
-    fix = "Restart its sshd (the machine only if that fails), or correct its address or port "
-    return PlanProblem(
+    fix = "restart its sshd (the machine only if that fails), or correct its address or port "
+    return Message.refusal(
         "",
         Coded(
             "ssh-banner-missing",
@@ -71,11 +71,10 @@ def _port_problem(port: SilentPort) -> PlanProblem:
             seconds=port.seconds,
         ),
         by_hand(Action.DECIDE, fix + where),
-        separator=". ",
     )
 
 
-def upload_problems(trial: UploadTrial, place: str = "") -> Iterator[PlanProblem]:
+def upload_problems(trial: UploadTrial, place: str = "") -> Iterator[Message]:
     """Yield each reason why an upload to one machine would fail."""
     if trial.home_fault:
         text = Coded(
@@ -85,7 +84,7 @@ def upload_problems(trial: UploadTrial, place: str = "") -> Iterator[PlanProblem
         )
         other = "give root a home on a local disk" if trial.is_roots_home else _OTHER_LOGIN
         advice: str = join("; or ", filter(None, (trial.home_fix, other)))
-        yield PlanProblem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
+        yield Message.refusal(place, text, by_hand(Action.OTHER, advice))
     if trial.greeting is not None:
         text = Coded(
             "upload-login-prints-text",
@@ -95,10 +94,10 @@ def upload_problems(trial: UploadTrial, place: str = "") -> Iterator[PlanProblem
             source=trial.greeting_source,
         )
         advice = "delete the command that prints it, or send its output to standard error"
-        yield PlanProblem(place, text, by_hand(Action.OTHER, advice), separator=". Fix: ")
+        yield Message.refusal(place, text, by_hand(Action.OTHER, advice))
     if trial.sftp_fault:
-        remedy = by_hand(Action.OTHER, "Reload sshd only if `sshd -t` passes")
+        remedy = by_hand(Action.OTHER, "reload sshd only if `sshd -t` passes")
         text = Coded(
             "upload-without-sftp", "uploads need SFTP, but {reason}", reason=trial.sftp_fault
         )
-        yield PlanProblem(place, text, remedy, separator=". ")
+        yield Message.refusal(place, text, remedy)

@@ -3,13 +3,13 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.model import unnamed_keys
 from etcd_component.plan import recovery
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 
 
-def refuse_unnamed(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_unnamed(stack: StackPlan) -> Iterator[Message]:
     """Refuse an update whose logins need an unnamed key, or warn of it in a recovery."""
     if not stack.run.is_update:
         return
@@ -23,12 +23,10 @@ def refuse_unnamed(stack: StackPlan) -> Iterator[PlanProblem]:
                 file=key.file,
             )
             stored = text + ", so replace that key on the machines"
-            advice = ". To keep it out, "
-            yield PlanProblem(
-                "", text, key.remedy(), is_warning=True, afterwards=stored, separator=advice
-            )
+            remedy = "to keep it out, " + key.remedy()
+            yield Message.warning("", text, remedy, afterwards=stored)
     elif not recovery.is_bystander(stack):
         # A bystander's steps keep their recorded login, or `resources.engine.transport` refuses.
         servers = [server.login for server in stack.configuration.servers]
         for key in unnamed_keys.find([*nodes, *servers]):
-            yield PlanProblem("SSH login", key.exposure, key.remedy(), separator=". Fix: ")
+            yield Message.refusal("SSH login", key.exposure, key.remedy())

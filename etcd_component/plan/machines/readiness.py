@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping
 from itertools import starmap
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, Command, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, aside
 from etcd_component.model import Instance
@@ -12,7 +13,6 @@ from etcd_component.model.errors import mask_secret
 from etcd_component.model.login import host_and_port
 from etcd_component.plan.machines import replaced_machines
 from etcd_component.plan.observations import NO_CLAIM, NO_DATA, HostingMachine
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.machine.owner_file import names_instance
 from etcd_component.ssh import Login
@@ -24,7 +24,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.text.words import join_words
 
 
-def refuse_unusable(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_unusable(stack: StackPlan) -> Iterator[Message]:
     """Refuse machines without a login or their member's data, and warn of doubtful ones."""
     gone, empty, is_preview = dict[str, str](), set[str](), stack.run.is_preview
     not_ready = dict[HostingMachine, Answer]()
@@ -63,7 +63,7 @@ def refuse_unusable(stack: StackPlan) -> Iterator[PlanProblem]:
         yield from replaced_machines.refusals(plan, gone, empty)
 
 
-def _report_sudo_password(stack: StackPlan) -> Iterator[PlanProblem]:
+def _report_sudo_password(stack: StackPlan) -> Iterator[Message]:
     """Report a missing or wrong sudo password once for all machines.
 
     Refuse if the update depends on checking one of these machines, and otherwise warn.
@@ -76,10 +76,10 @@ def _report_sudo_password(stack: StackPlan) -> Iterator[PlanProblem]:
     if first := next(iter(failed.values()), None):
         text = Coded("machines-without-sudo", "not checked, because {why}", why=first.problem)
         place = ", ".join(each.name for each in failed)
-        yield PlanProblem(place, text, first.remedy, is_warning=not is_needed, separator=". Fix: ")
+        yield Message.refusal(place, text, first.remedy, only_warns=not is_needed)
 
 
-def _warn_of_unready(answers: Mapping[HostingMachine, Answer]) -> Iterator[PlanProblem]:
+def _warn_of_unready(answers: Mapping[HostingMachine, Answer]) -> Iterator[Message]:
     """Warn once for each reason why machines do not accept an SSH login yet."""
     remedies = {machine.name: answer.remedy for machine, answer in answers.items()}
     for shared in merge_failures(
@@ -94,11 +94,11 @@ def _warn_of_unready(answers: Mapping[HostingMachine, Answer]) -> Iterator[PlanP
             why=mask_secret(shared.words),
         )
         remedy = remedies[shared.names[0]]
-        remedy = remedy and remedy + shared.likewise
-        yield PlanProblem("", text, remedy, is_warning=True, separator="; if that lasts, ")
+        remedy = remedy and Remedy("if that lasts, {fix}", fix=remedy + shared.likewise)
+        yield Message.warning("", text, remedy)
 
 
-def _unchecked_warning(instance: Instance, answer: Answer) -> PlanProblem:
+def _unchecked_warning(instance: Instance, answer: Answer) -> Message:
     """Return the warning for a machine that could not be checked.
 
     The machine may have been replaced unnoticed, because some clouds give a new machine the ID of
@@ -111,15 +111,15 @@ def _unchecked_warning(instance: Instance, answer: Answer) -> PlanProblem:
         why=mask_secret(answer.problem),
     )
     if answer.is_of_sudo:
-        return PlanProblem("", text, answer.remedy, is_warning=True)
+        return Message.warning("", text, answer.remedy)
     advice = Text(
         "if its machine was replaced, its member is gone: set {etcd_rejoin:{number}} on its node",
         number=instance.rejoin + 1,
     )
-    return PlanProblem("", text, by_hand(Action.DECIDE, advice), is_warning=True)
+    return Message.warning("", text, by_hand(Action.DECIDE, advice))
 
 
-def _warn_of_first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[PlanProblem]:
+def _warn_of_first_uses(before: Login, after: Login, *, is_preview: bool) -> Iterator[Message]:
     outcome = "the update pins the key that it finds" if is_preview else "it is pinned from now on"
     for old, new in ((before, after), (before.bastion, after.bastion)):
         if old and new and new.host_key and not old.host_key:
@@ -128,7 +128,7 @@ def _warn_of_first_uses(before: Login, after: Login, *, is_preview: bool) -> Ite
             text = Coded(
                 "host-key-first-use", "its host key is {key}; {outcome}", key=key, outcome=outcome
             )
-            yield PlanProblem(place, text, is_warning=True, afterwards="")
+            yield Message.warning(place, text, afterwards="")
 
 
 def _describe_loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str:
@@ -145,7 +145,7 @@ def _describe_loss(plan: ClusterPlan, instance: Instance, answer: Answer) -> str
     return ""
 
 
-def _no_login_problem(machine: HostingMachine, answer: Answer) -> PlanProblem:
+def _no_login_problem(machine: HostingMachine, answer: Answer) -> Message:
     seconds = machine.node.login.boot_seconds
     fix = answer.remedy or by_hand(
         Action.LOOK,
@@ -160,7 +160,7 @@ def _no_login_problem(machine: HostingMachine, answer: Answer) -> PlanProblem:
             number=machine.instance.rejoin + 1,
         )
     waited = f" within {seconds} s" if seconds and machine.reason_to_wait(answer) else ""
-    return PlanProblem(
+    return Message.refusal(
         machine.name,
         Coded(
             "machine-without-login",
@@ -172,7 +172,7 @@ def _no_login_problem(machine: HostingMachine, answer: Answer) -> PlanProblem:
     )
 
 
-def _check_move(previous: ClusterRecord, instance: Instance, answer: Answer) -> PlanProblem | None:
+def _check_move(previous: ClusterRecord, instance: Instance, answer: Answer) -> Message | None:
     """Return a refusal unless the machine at the new address holds this member's data.
 
     The owner file, whose content is in `answer`, says which member the data belongs to.
@@ -225,9 +225,7 @@ def _check_move(previous: ClusterRecord, instance: Instance, answer: Answer) -> 
     return _move_refusal(previous, instance, reason, fix)
 
 
-def _move_refusal(
-    previous: ClusterRecord, instance: Instance, reason: str, fix: Remedy
-) -> PlanProblem:
+def _move_refusal(previous: ClusterRecord, instance: Instance, reason: str, fix: Remedy) -> Message:
     """Refuse a new address at which the member's data was not found."""
     name, location = instance.name, instance.node.address
     former = previous.instances[name].address
@@ -242,7 +240,7 @@ def _move_refusal(
             name=name,
         )
     )
-    return PlanProblem(
+    return Message.refusal(
         location,
         Coded(
             "move-not-verified",

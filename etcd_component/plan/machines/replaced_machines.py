@@ -3,11 +3,11 @@
 from collections.abc import Container, Iterator, Mapping
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import Instance
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.text.words import NEW_ADDRESS, join_words
@@ -19,7 +19,7 @@ def is_replaced(previous: ClusterRecord, instance: Instance) -> bool:
     return bool(before.difference(now) and now - before) and not instance.lost
 
 
-def check_upcoming(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def check_upcoming(plan: ClusterPlan) -> Iterator[Message]:
     """Warn of machines that Pulumi is about to replace, or refuse if that costs the quorum."""
     replaced = [each for each in plan.cluster.instances if is_replaced(plan.previous, each)]
     coming = [each for each in replaced if None in each.node.resource_ids]
@@ -36,16 +36,16 @@ def check_upcoming(plan: ClusterPlan) -> Iterator[PlanProblem]:
             names=join_words(names),
             cost=cost,
         )
-        yield PlanProblem(plan.place, text, by_hand(Action.UNDO_EDIT, advice))
+        yield Message.refusal(plan.place, text, by_hand(Action.UNDO_EDIT, advice))
         return
     for each in coming:
         if not plan.previous.reinstalls(each):
             advice = Text(
-                "If the address stays, {rejoin}. Otherwise {new_member}",
+                "if the address stays, {rejoin}. Otherwise {new_member}",
                 rejoin=_advise_rejoin(each),
                 new_member=advise_new_member(each, each.node.address),
             )
-            yield PlanProblem(
+            yield Message.warning(
                 "",
                 Coded(
                     "machine-replacement-ahead",
@@ -54,15 +54,13 @@ def check_upcoming(plan: ClusterPlan) -> Iterator[PlanProblem]:
                     name=each.name,
                 ),
                 by_hand(Action.DECIDE, advice),
-                is_warning=True,
                 afterwards="",
-                separator=". ",
             )
 
 
 def refusals(
     plan: ClusterPlan, gone: Mapping[str, str], empty: Container[str]
-) -> Iterator[PlanProblem]:
+) -> Iterator[Message]:
     """Refuse the instances whose machine was replaced, and any loss of quorum through that.
 
     `gone` maps each such instance to the evidence. `empty` has all instances without data,
@@ -73,7 +71,7 @@ def refusals(
     if names and (cost := _describe_cost(plan, names)):
         left = [each for each in plan.cluster.voters if each.name in {*members} - {*names}]
         source = left[0].name if left else "latest"
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "replaced-machines-lose-quorum",
@@ -99,7 +97,7 @@ def refusals(
                 new_address=NEW_ADDRESS,
             )
             text = Coded("member-gone-from-machine", "{evidence}", evidence=gone[each.name])
-            yield PlanProblem(each.name, text, by_hand(Action.DECIDE, fix))
+            yield Message.refusal(each.name, text, by_hand(Action.DECIDE, fix))
 
 
 def advise_new_member(instance: Instance, former_address: str) -> str:

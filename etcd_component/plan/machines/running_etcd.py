@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Command, Remedy
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 
 
-def warn_if_in_the_way(stack: StackPlan) -> Iterator[PlanProblem]:
+def warn_if_in_the_way(stack: StackPlan) -> Iterator[Message]:
     """Warn of a running etcd that is in the way of a new cluster, and point to its adoption."""
     for plan in stack.clusters:
         present = plan.cluster.present
@@ -22,9 +22,9 @@ def warn_if_in_the_way(stack: StackPlan) -> Iterator[PlanProblem]:
         )
         hosts = " ".join(each.node.login.host for each in present)
         remedy = Remedy(
-            "Leave it running, and run {inspect}, which changes nothing. It prints the {inventory}"
+            "leave it running, and run {inspect}, which changes nothing. It prints the {inventory}"
             " to use: with {etcd_adopt} if that cluster can be adopted, else of a new cluster"
             " beside it (see `etcd-cluster help move-patroni`)",
             inspect=Command(f"etcd-cluster inspect {hosts}"),
         )
-        yield PlanProblem(plan.place, text, remedy, is_warning=True, afterwards="", separator=". ")
+        yield Message.warning(plan.place, text, remedy, afterwards="")

@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model.errors import mask_secret
 from etcd_component.model.resource_names import MONITOR, monitor_on
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.diagnosis.failures import Kind
@@ -21,7 +21,7 @@ provider instead, which other failures need not affect.
 _CERTAIN_WITH_OPENSSH = _CERTAIN | {Kind.DENIED}
 
 
-def check_failed(plan: StackPlan) -> Iterator[PlanProblem]:
+def check_failed(plan: StackPlan) -> Iterator[Message]:
     """Refuse a login that is certain to end the update, and warn of the other failed ones."""
     may_refuse = plan.run.needs_all_steps and not plan.run.has_prerequisites
     essential = _recovering_members(plan) if may_recover(plan) else {*plan.configuration.nodes}
@@ -40,17 +40,17 @@ def check_failed(plan: StackPlan) -> Iterator[PlanProblem]:
         remedy = failed.remedy and failed.remedy + shared.likewise
         if may_refuse and any(map(is_certain, shared.names)):
             text = Coded("ssh-login-fails", "its steps would fail, because {reason}", reason=reason)
-            yield PlanProblem(place, text, remedy, separator=". Fix: ")
+            yield Message.refusal(place, text, remedy)
         else:
             text = Coded(
                 "ssh-login-may-fail",
                 "its steps will fail unless this is fixed: {reason}",
                 reason=reason,
             )
-            yield PlanProblem(place, text, remedy, is_warning=True)
+            yield Message.warning(place, text, remedy)
 
 
-def warn_of_unanswered(plan: StackPlan) -> Iterator[PlanProblem]:
+def warn_of_unanswered(plan: StackPlan) -> Iterator[Message]:
     """Warn once of the new machines that do not answer. The check for drift reports the others."""
     seen = plan.observed
     reported = {machine.name for machine, answer in seen.machines.items() if answer.problem}
@@ -65,9 +65,9 @@ def warn_of_unanswered(plan: StackPlan) -> Iterator[PlanProblem]:
             names=join_words(names),
             why=mask_secret(seen.unanswered_logins[names[0]]),
         )
-        advice = "Before the update, start each machine, or check its address and firewall"
+        advice = "before the update, start each machine, or check its address and firewall"
         remedy = by_hand(Action.LOOK, advice)
-        yield PlanProblem("", text, remedy, is_warning=True, afterwards="", separator=". ")
+        yield Message.warning("", text, remedy, afterwards="")
 
 
 def _is_new(plan: StackPlan, name: str) -> bool:

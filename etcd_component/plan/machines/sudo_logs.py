@@ -12,10 +12,10 @@ from enum import Enum, auto
 from functools import partial
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.model import Node, resource_names
 from etcd_component.plan import recovery
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
@@ -55,12 +55,12 @@ class _Outcome(Enum):
     WARN = auto()
 
 
-def check(stack: StackPlan) -> Iterator[PlanProblem]:
+def check(stack: StackPlan) -> Iterator[Message]:
     """Refuse to send first secrets to a sudo that records them, and warn of the other machines."""
     return _report(stack, (*list_nodes(stack), *list_new_servers(stack)), partial(_decide, stack))
 
 
-def refuse_before_inspection(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_before_inspection(stack: StackPlan) -> Iterator[Message]:
     """Refuse an adoption or a restore before its inspection sends first secrets to such a sudo."""
     if not recovery.may_be_exempt(stack):
         inspected = (each for each in list_nodes(stack) if each.is_first and each.prints_secrets)
@@ -69,7 +69,7 @@ def refuse_before_inspection(stack: StackPlan) -> Iterator[PlanProblem]:
 
 def _report(
     stack: StackPlan, recipients: Iterable[Recipient], decide: Callable[[Recipient], _Outcome]
-) -> Iterator[PlanProblem]:
+) -> Iterator[Message]:
     found: dict[_Outcome, dict[str, tuple[Recipient, Recording]]] = defaultdict(dict)
     for each in recipients:
         settings = stack.observed.sudo.get(each.account)
@@ -150,11 +150,11 @@ def _decide(stack: StackPlan, recipient: Recipient) -> _Outcome:
     return _Outcome.REFUSE if delivers and not is_recovery else _Outcome.SKIP
 
 
-def _describe(outcome: _Outcome, place: str, recording: Recording, likewise: str) -> PlanProblem:
+def _describe(outcome: _Outcome, place: str, recording: Recording, likewise: str) -> Message:
     fix = by_hand(Action.OTHER, recording.fix + likewise)
     if outcome is _Outcome.REFUSE:
         text = Coded("first-secrets-recorded", "{problem}", problem=recording.problem)
-        return PlanProblem(place, text, fix, separator=". Fix: ")
+        return Message.refusal(place, text, fix)
     if outcome is _Outcome.SKIP:
         text = Coded(
             "server-skipped-for-sudo",
@@ -163,6 +163,6 @@ def _describe(outcome: _Outcome, place: str, recording: Recording, likewise: str
         )
         fix += Remedy("; then run {up}", up=UP)
         # The delivery names the server again at the end of the update.
-        return PlanProblem(place, text, fix, is_warning=True, afterwards="", separator=". Fix: ")
+        return Message.warning(place, text, fix, afterwards="")
     fix += recording.AFTERMATH
-    return PlanProblem(place, recording.exposure, fix, is_warning=True, separator=". Fix: ")
+    return Message.warning(place, recording.exposure, fix)

@@ -10,9 +10,9 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.model import Cluster, Instance
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
@@ -71,7 +71,7 @@ def mark_absent(cluster: Cluster, absent: Collection[Instance]) -> Cluster:
     return replace(cluster, instances=tuple(marked))
 
 
-def refuse_without_spare_voter(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_without_spare_voter(stack: StackPlan) -> Iterator[Message]:
     """Refuse a higher quota if the other members could not restart without the absent ones."""
     for name, members in stack.observed.beside_absent.items():
         plan = stack.cluster(name)
@@ -82,7 +82,7 @@ def refuse_without_spare_voter(stack: StackPlan) -> Iterator[PlanProblem]:
                 reason=decision.reason,
                 down=defrag.describe_absent_voter(_voters(plan.cluster, members)),
             )
-            yield PlanProblem(plan.place, text, decision.append_rule(decision.remedy))
+            yield Message.refusal(plan.place, text, decision.append_rule(decision.remedy))
 
 
 def restart_decision(
@@ -99,7 +99,7 @@ def _voters(cluster: Cluster, members: Sequence[ObservedMember]) -> list[Observe
     return [each for each in members if each.is_voter and each.name not in lost]
 
 
-def warn_of_skipped_members(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warn_of_skipped_members(plan: ClusterPlan) -> Iterator[Message]:
     """Warn of the instances that the update leaves out."""
     if not (names := [each.name for each in plan.cluster.instances if each.is_absent]):
         return
@@ -107,7 +107,7 @@ def warn_of_skipped_members(plan: ClusterPlan) -> Iterator[PlanProblem]:
         "absent-members-skipped",
         "this update leaves out {names}, because a higher {etcd_quota} or the removal of a client"
         " must not wait for a machine without a working login or disk; {etcd-cluster:status}"
-        " shows the cause",
+        " shows the cause.",
         names=join_words(names),
     )
     remedy = Remedy(
@@ -116,4 +116,4 @@ def warn_of_skipped_members(plan: ClusterPlan) -> Iterator[PlanProblem]:
         " set {etcd_lost:true} on its {host}",
         up=UP,
     )
-    yield PlanProblem(plan.place, text, remedy, is_warning=True, separator=". ")
+    yield Message.warning(plan.place, text, remedy)

@@ -8,25 +8,25 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model.login import Login, SudoAttempt
 from etcd_component.plan.machines import ssh_logins
 from etcd_component.plan.observations import OutdatedLogin
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.ssh.diagnosis.failures import RELOGIN, kind_of
 from etcd_component.ssh.sudo import sudoers
 from etcd_component.text.words import join_words
 
 
-def refuse_losing_sound_data(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_losing_sound_data(stack: StackPlan) -> Iterator[Message]:
     """Refuse a shrink that would leave only voters that could not start again."""
     for plan in stack.clusters:
         voters = [each.name for each in plan.cluster.voters]
         sound = [each.name for each in plan.undeclared if each.name in stack.observed.sound_data]
         if sound and all(name in stack.observed.damaged_data for name in voters):
-            yield PlanProblem(
+            yield Message.refusal(
                 "",
                 Coded(
                     "removal-of-last-sound-data",
@@ -39,18 +39,17 @@ def refuse_losing_sound_data(stack: StackPlan) -> Iterator[PlanProblem]:
                     Action.UNDO_EDIT,
                     Text("undo the removal, and follow {etcd-cluster:status} first"),
                 ),
-                is_warning=_only_warns(stack),
-                separator=". Fix: ",
+                only_warns=_only_warns(stack),
             )
 
 
-def refuse_outdated_logins(plan: StackPlan) -> Iterator[PlanProblem]:
+def refuse_outdated_logins(plan: StackPlan) -> Iterator[Message]:
     """Refuse deletions that would fail, because they use the SSH login in the state."""
     if outdated := plan.observed.outdated_logins:
-        yield replace(_logins_problem(outdated), is_warning=_only_warns(plan))
+        yield replace(_logins_problem(outdated), is_refusal=not _only_warns(plan))
 
 
-def warn_of_former_launchers(plan: StackPlan) -> Iterator[PlanProblem]:
+def warn_of_former_launchers(plan: StackPlan) -> Iterator[Message]:
     """Warn if the state has release 0.7's script around `ssh`, which cannot pass a sudo password.
 
     Pulumi deletes with the script in the state. The warning is for deletions that this program
@@ -65,10 +64,10 @@ def warn_of_former_launchers(plan: StackPlan) -> Iterator[PlanProblem]:
             " fails where sudo asks for a password",
         )
         remedy = Remedy("run {relogin} once, which restarts nothing", relogin=RELOGIN)
-        yield PlanProblem("", text, remedy, is_warning=True, separator=". Fix: ")
+        yield Message.warning("", text, remedy)
 
 
-def refuse_leaving_without_login(plan: StackPlan) -> Iterator[PlanProblem]:
+def refuse_leaving_without_login(plan: StackPlan) -> Iterator[Message]:
     """Refuse an update after an unfinished destroy if a leaving member's SSH login is outdated."""
     if outdated := plan.observed.outdated_logins:
         yield _logins_problem(outdated)
@@ -90,10 +89,10 @@ def _describe_machine(login: Login) -> str:
     return user + login.host + (f", port {login.port}" if login.port else "")
 
 
-def _logins_problem(outdated: Sequence[OutdatedLogin]) -> PlanProblem:
+def _logins_problem(outdated: Sequence[OutdatedLogin]) -> Message:
     if reason := sudoers.first_password_failure(each.reason for each in outdated):
         text = Coded("deletions-without-sudo", "Nothing is deleted, because {why}", why=reason)
-        return PlanProblem("", text)
+        return Message.refusal("", text)
     lines = [
         Coded(
             "recorded-login-fails",
@@ -111,7 +110,7 @@ def _logins_problem(outdated: Sequence[OutdatedLogin]) -> PlanProblem:
             "These deletions would fail, so nothing is deleted:\n{failed}",
             failed=join("\n", lines),
         )
-        return PlanProblem("", text)
+        return Message.refusal("", text)
     if all(each.login.uses_openssh for each in outdated):
         return _openssh_problem(lines)
     text = Coded(
@@ -122,10 +121,10 @@ def _logins_problem(outdated: Sequence[OutdatedLogin]) -> PlanProblem:
     )
     flags = either("", " with --ssh-user or --ssh-key")
     remedy = Remedy("run {relogin}{flags}, and then {up}", relogin=RELOGIN, flags=flags, up=UP)
-    return PlanProblem("", text, remedy, separator=". Fix: ")
+    return Message.refusal("", text, remedy)
 
 
-def _openssh_problem(lines: Sequence[str]) -> PlanProblem:
+def _openssh_problem(lines: Sequence[str]) -> Message:
     """Return the refusal for steps that have no key in the state, which `relogin` cannot fix."""
     text = Coded(
         "no-login-to-delete",
@@ -135,4 +134,4 @@ def _openssh_problem(lines: Sequence[str]) -> PlanProblem:
     )
     own = by_hand(Action.LOOK, "correct your ~/.ssh/config or your keys")
     other = "if the stack's settings have changed, update once without the removal first"
-    return PlanProblem("", text, own.with_alternatives(other), separator=". Fix: ")
+    return Message.refusal("", text, own.with_alternatives(other))

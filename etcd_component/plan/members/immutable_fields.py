@@ -3,10 +3,10 @@
 from collections.abc import Container, Iterator, Sequence
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 
 
@@ -18,7 +18,7 @@ def origin(instance: Instance) -> list[str]:
     return [instance.node.address, instance.data_dir, "learner" if instance.learner else "voter"]
 
 
-def refusals(plans: Sequence[ClusterPlan], refused: Container[str]) -> Iterator[PlanProblem]:
+def refusals(plans: Sequence[ClusterPlan], refused: Container[str]) -> Iterator[Message]:
     """Refuse each member whose recorded origin the inventory contradicts.
 
     `refused` are the addresses that have an error already.
@@ -44,7 +44,7 @@ def removal_advice(cluster: Cluster, instance: Instance) -> str:
 
 def refusal(
     cluster: Cluster, instance: Instance, recorded: Sequence[str] | None, *, has_moved: bool = False
-) -> PlanProblem | None:
+) -> Message | None:
     """Return why a member cannot have this address, data directory or role, or None if it can.
 
     `recorded` is its origin, which is empty if unknown. If the member `has_moved`, `moves` checks
@@ -55,7 +55,7 @@ def refusal(
     address, data_dir, role = recorded
     name, location = instance.name, instance.node.address
     if address != location and not has_moved:
-        return PlanProblem(
+        return Message.refusal(
             location,
             Coded(
                 "move-without-state",
@@ -70,7 +70,7 @@ def refusal(
             ),
         )
     if data_dir != instance.data_dir:
-        return PlanProblem(
+        return Message.refusal(
             location,
             Coded(
                 "data-dir-changed",
@@ -90,7 +90,7 @@ def refusal(
             ),
         )
     if role == "voter" and instance.learner:
-        return PlanProblem(
+        return Message.refusal(
             location,
             Coded(
                 "voter-made-learner",

@@ -3,26 +3,26 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.plan.engine import replace_option
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, MemberAction, StackPlan
 from etcd_component.shared.members.configuration import max_learners
 from etcd_component.text.words import join_words
 
 
-def refuse_join_over_limit(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_join_over_limit(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse a new member if learners leave no room for it."""
     joining = [each.name for each in plan.joining]
     if joining and (learners := _blocking_learners(plan)):
         fix = f"promote or remove {join_words(learners)} in an update of its own first"
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place, _describe_excess(plan, joining, learners), by_hand(Action.OTHER, fix)
         )
 
 
-def refuse_rejoin_over_limit(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_rejoin_over_limit(stack: StackPlan) -> Iterator[Message]:
     """Refuse a rejoin or a `--replace` that would remove a voter, and could not add it again."""
     replaced = replace_option.replaced_members(stack)
     for plan in stack.clusters:
@@ -34,7 +34,7 @@ def refuse_rejoin_over_limit(stack: StackPlan) -> Iterator[PlanProblem]:
             if (each.is_rejoin_raised or each.name in replaced) and each.name not in learners
         ]
         if returning and learners:
-            yield PlanProblem(
+            yield Message.refusal(
                 plan.place,
                 _describe_excess(plan, returning, learners),
                 _advise_promotion(plan, learners, unrecorded),

@@ -3,15 +3,15 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.text.words import join_words
 
 
-def refuse_removal_without_quorum(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_removal_without_quorum(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse lost voters that the others cannot remove, because they have no quorum."""
     if plan.restore:
         return  # A restore forms a new quorum, so there is nothing to refuse.
@@ -23,7 +23,7 @@ def refuse_removal_without_quorum(plan: ClusterPlan) -> Iterator[PlanProblem]:
     lost = [name for name in marked if name in voters]
     remaining = len(voters) - len(lost)
     if lost and not quorum.may_remove(len(voters), remaining):
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "removal-loses-quorum",

@@ -4,9 +4,9 @@ from collections.abc import Iterator
 from urllib.parse import urlsplit
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.model import Cluster, Instance
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, MovePlan
 from etcd_component.shared.members.moving import learner_objection
 from etcd_component.state.records.cluster import ClusterRecord
@@ -50,11 +50,11 @@ def _expects_data_from(previous: ClusterRecord, instance: Instance, restored: in
     )
 
 
-def refuse_without_certificate(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_without_certificate(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse a new address for which no certificate can be issued."""
     names = [each.name for each in plan.present if each.begins_move]
     if names and plan.cluster.settings.keeps_certificates:
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "move-without-ca-key",
@@ -68,7 +68,7 @@ def refuse_without_certificate(plan: ClusterPlan) -> Iterator[PlanProblem]:
         )
 
 
-def refuse_for_learners(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_for_learners(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse a new peer URL for a learner if the running etcd release mishandles that change."""
     if plan.restore:
         return  # A restore makes all members join anew, so no peer URL is changed.
@@ -77,7 +77,7 @@ def refuse_for_learners(plan: ClusterPlan) -> Iterator[PlanProblem]:
         applied = plan.previous.instance(instance.name)
         moves = applied.is_learner and _changes_listed_url(applied, instance)
         if moves and (objection := learner_objection(instance.name, versions)):
-            yield PlanProblem.from_finding(plan.place, objection)
+            yield Message.refusal(plan.place, objection.problem, objection.fix)
 
 
 def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:

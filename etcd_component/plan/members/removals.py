@@ -7,13 +7,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import REPEAT_LATER, Action, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan.engine import review_scope
 from etcd_component.plan.members import immutable_fields
 from etcd_component.plan.observations import Occupants
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
@@ -45,7 +45,7 @@ def find_undeclared(previous: StackRecord, clusters: Sequence[Cluster]) -> list[
     return [instance for instance in previous.instances.values() if instance.name not in declared]
 
 
-def refuse_unsafe(plan: StackPlan) -> list[PlanProblem]:
+def refuse_unsafe(plan: StackPlan) -> list[Message]:
     """Refuse each member or cluster that is renamed, moved, or removed though protected."""
     previous, clusters = review_scope.records_under_review(plan), plan.configuration.clusters
     occupants = plan.observed.occupants
@@ -62,9 +62,7 @@ def refuse_unsafe(plan: StackPlan) -> list[PlanProblem]:
     return errors or [*_refuse_protected_lost(previous, clusters)]
 
 
-def _refuse_renumbering(
-    plans: Iterable[ClusterPlan], occupants: Occupants
-) -> Iterable[PlanProblem]:
+def _refuse_renumbering(plans: Iterable[ClusterPlan], occupants: Occupants) -> Iterable[Message]:
     """Refuse a new number for an address that belongs to another member of the same cluster."""
     for plan in plans:
         record, cluster = plan.previous, plan.cluster
@@ -89,7 +87,7 @@ def _refuse_renumbering(
                     " {pulumi:up --skip-preview} accepts that once it can log in there",
                     name=instance.name,
                 )
-            yield PlanProblem(
+            yield Message.refusal(
                 holder.address,
                 Coded(
                     "member-renumbered",
@@ -130,7 +128,7 @@ def _may_be_another_machine(
 
 def _refuse_renaming(
     previous: StackRecord, clusters: Sequence[Cluster], *, whole_stack: bool
-) -> Iterable[PlanProblem]:
+) -> Iterable[Message]:
     """Refuse to drop a cluster from the inventory while a new one has its addresses."""
     # Advise `pulumi destroy` only for the stack's last cluster, which no update can remove because
     # an inventory without a cluster is refused. In any other case, that command would destroy more
@@ -143,7 +141,7 @@ def _refuse_renaming(
             shared = [each.node.address for each in cluster.present if each.node.address in used]
             if previous.cluster(cluster.name).present or not shared:
                 continue
-            yield PlanProblem(
+            yield Message.refusal(
                 f"cluster {name}",
                 Coded(
                     "cluster-renamed",
@@ -172,7 +170,7 @@ def _refuse_renaming(
 
 def _refuse_change_of_cluster(
     previous: StackRecord, clusters: Sequence[Cluster], occupants: Occupants
-) -> Iterable[PlanProblem]:
+) -> Iterable[Message]:
     """Refuse to move a machine from one cluster to another in one update."""
     missing = _missing_clusters(previous, clusters)
     leaving = _members_by_address(find_undeclared(previous, clusters))
@@ -187,7 +185,7 @@ def _refuse_change_of_cluster(
                 continue
             if holder.cluster in missing and not members:
                 continue  # `_refuse_renaming` refuses this case.
-            yield PlanProblem(
+            yield Message.refusal(
                 holder.address,
                 Coded(
                     "machine-changes-cluster",
@@ -213,7 +211,7 @@ def _refuse_change_of_cluster(
 
 def _refuse_protected(
     previous: StackRecord, clusters: Sequence[Cluster], refused: set[str], occupants: Occupants
-) -> Iterable[PlanProblem]:
+) -> Iterable[Message]:
     """Refuse to remove members that `etcd_safeguard` protects. Pulumi would refuse that too."""
     missing = _missing_clusters(previous, clusters)
     for name, instances in group_by_cluster(find_undeclared(previous, clusters)).items():
@@ -225,7 +223,7 @@ def _refuse_protected(
         if all(successor(each, occupants) for each in protected):
             # These instances' machines hold other instances by now, and refuse the former ones'
             # steps. No update can lift the protection then, so advise repairing the state.
-            yield PlanProblem(
+            yield Message.refusal(
                 f"cluster {name}",
                 Coded(
                     "safeguard-in-outdated-state",
@@ -245,7 +243,7 @@ def _refuse_protected(
         verb = "is" if name in missing or len(protected) == 1 else "are"
         option = previous.cluster(name).has_protect_option
         lift = "remove protect=True from the component, " if option else ""
-        yield PlanProblem(
+        yield Message.refusal(
             f"cluster {name}",
             Coded(
                 "removal-with-safeguard",
@@ -266,12 +264,12 @@ def _refuse_protected(
 
 def _refuse_protected_by_default(
     previous: StackRecord, clusters: Sequence[Cluster], refused: set[str]
-) -> Iterable[PlanProblem]:
+) -> Iterable[Message]:
     """Refuse to delete a cluster that is in use. Pulumi would refuse that too."""
     for name in _missing_clusters(previous, clusters):
         record, place = previous.cluster(name), f"cluster {name}"
         if record.blocks_destroy and not record.protected and place not in refused:
-            yield PlanProblem(
+            yield Message.refusal(
                 place,
                 Coded(
                     "deletion-of-cluster-in-use",
@@ -288,16 +286,14 @@ def _refuse_protected_by_default(
             )
 
 
-def _refuse_protected_lost(
-    previous: StackRecord, clusters: Sequence[Cluster]
-) -> Iterable[PlanProblem]:
+def _refuse_protected_lost(previous: StackRecord, clusters: Sequence[Cluster]) -> Iterable[Message]:
     """Refuse to drop a lost instance that is still protected.
 
     An update records `etcd_lost` at once, but lifts the protection only after the removal.
     """
     for instance in find_undeclared(previous, clusters):
         if instance.lost and instance.protected:
-            yield PlanProblem(
+            yield Message.refusal(
                 f"cluster {instance.cluster}",
                 Coded(
                     "lost-member-still-protected",

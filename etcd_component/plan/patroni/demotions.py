@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.plan import recovery
@@ -22,7 +22,6 @@ from etcd_component.plan.patroni.instructions import (
     setting_to_accept,
 )
 from etcd_component.plan.patroni.risk import Certain, Objection, Possible, Risk
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.acceptance import is_accepted
@@ -70,7 +69,7 @@ def deleted_clusters(stack: StackPlan) -> list[ClusterRecord]:
     return [each for each in records if not each.under_way & _NO_DELETION]
 
 
-def refuse_certain(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_certain(stack: StackPlan) -> Iterator[Message]:
     """Refuse to cut off a live scope, unless its demotion is accepted or a pause suffices."""
     for plan in stack.clusters:
         for risk, scopes in _scopes_by_risk(stack, plan).items():
@@ -103,7 +102,7 @@ def objections_to_pending_settings(
         yield Objection(_describe_certain(risk, scopes), scopes, ways)
 
 
-def refuse_deletion_in_use(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_deletion_in_use(stack: StackPlan) -> Iterator[Message]:
     """Refuse to delete a cluster while a scope depends on it, or may do so unseen.
 
     A cluster without a quorum serves no Patroni, so its deletion only gets a warning.
@@ -140,7 +139,7 @@ def refuse_deletion_in_use(stack: StackPlan) -> Iterator[PlanProblem]:
                 way=way,
                 accept=setting_to_accept((each.name for each in exposed), accepted),
             )
-            yield PlanProblem(place, text, by_hand(Action.UNDO_EDIT, advice))
+            yield Message.refusal(place, text, by_hand(Action.UNDO_EDIT, advice))
         elif doubt := seen.reading.doubt:
             text = Coded(
                 "deletion-may-demote-primary",
@@ -148,10 +147,10 @@ def refuse_deletion_in_use(stack: StackPlan) -> Iterator[PlanProblem]:
                 doubt=doubt,
             )
             check = by_hand(Action.DECIDE, "make sure that none does, or it loses its primary")
-            yield PlanProblem(place, text, check, is_warning=True, rank=Rank.URGENT)
+            yield Message.warning(place, text, check, rank=Rank.URGENT)
 
 
-def warn_of_possible(stack: StackPlan) -> Iterator[PlanProblem]:
+def warn_of_possible(stack: StackPlan) -> Iterator[Message]:
     """Warn of each risk that is not refused, with the steps that keep or restore the primary."""
     for plan in stack.clusters:
         for risk, scopes in _scopes_by_risk(stack, plan).items():
@@ -161,7 +160,7 @@ def warn_of_possible(stack: StackPlan) -> Iterator[PlanProblem]:
                 yield replace(_warning(plan, text, advice), afterwards=left)
 
 
-def warn_of_unjudged(stack: StackPlan) -> Iterator[PlanProblem]:
+def warn_of_unjudged(stack: StackPlan) -> Iterator[Message]:
     """Warn where the checks may have missed a scope."""
     for plan in stack.clusters:
         seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
@@ -186,11 +185,9 @@ def warn_of_unjudged(stack: StackPlan) -> Iterator[PlanProblem]:
             yield _warning(plan, text, advice)
 
 
-def _warning(plan: ClusterPlan, text: Coded, advice: str) -> PlanProblem:
+def _warning(plan: ClusterPlan, text: Coded, advice: str) -> Message:
     remedy = by_hand(Action.DECIDE, advice + ".")
-    return PlanProblem(
-        plan.place, text, remedy, is_warning=True, rank=Rank.URGENT, separator=_NEXT_LINE
-    )
+    return Message.warning(plan.place, text + ".", remedy, rank=Rank.URGENT)
 
 
 def _scopes_by_risk(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scope]]:
@@ -232,14 +229,14 @@ def _unprotected_scopes(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) 
 
 def _refusal(
     plan: ClusterPlan, steps: Instructions, risk: Certain, scopes: Sequence[Scope]
-) -> PlanProblem:
+) -> Message:
     lines = steps.ways_around(risk, scopes)
     if not risk.locked_out:
         lines += note_late_pause(scopes)
     return _refusal_with_ways(plan, scopes, _describe_certain(risk, scopes), lines)
 
 
-def _too_early_refusal(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> PlanProblem:
+def _too_early_refusal(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope]) -> Message:
     way = Text("Take back this edit, run {pulumi:up} until it names no server, and repeat the edit")
     lines = [
         "these may still use that login:\n  " + join(_NEXT_LINE, risk.unverified),
@@ -256,7 +253,7 @@ def _too_early_refusal(plan: ClusterPlan, risk: Possible, scopes: Sequence[Scope
 
 def _refusal_with_ways(
     plan: ClusterPlan, scopes: Sequence[Scope], text: Coded, ways: Sequence[str]
-) -> PlanProblem:
+) -> Message:
     """Return a refusal that names `ways` around the demotion, and how to accept it."""
     accept = setting_to_accept(
         (each.name for each in scopes), plan.cluster.settings.accept_demotion
@@ -265,7 +262,7 @@ def _refusal_with_ways(
     stays_paused = any(each.stays_paused for each in scopes)
     in_pause = ["A pause only defers the harm to the resume"] if stays_paused else []
     lines = [*ways, *note_blocked_recovery(plan), *in_pause, last]
-    return PlanProblem(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
+    return Message.refusal(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
 
 
 def _warnings(

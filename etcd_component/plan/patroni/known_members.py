@@ -11,11 +11,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.database_servers import IF_CUT_OFF
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.discovery import discovery_seconds
@@ -111,7 +110,7 @@ def longest_wait(
     return max(waits, key=lambda each: each.seconds, default=None)
 
 
-def warn_of_waits(stack: StackPlan) -> Iterator[PlanProblem]:
+def warn_of_waits(stack: StackPlan) -> Iterator[Message]:
     """Warn in a preview of each wait for Patroni, unless an earlier wait is at least as long."""
     for plan in stack.clusters:
         name = plan.cluster.name
@@ -126,9 +125,7 @@ def warn_of_waits(stack: StackPlan) -> Iterator[PlanProblem]:
                 waited = max(waited, wait.seconds)
                 remedy = by_hand(Action.DECIDE, wait.advice + ".")
                 rank = Rank.WARNING if wait.seconds else Rank.URGENT
-                yield PlanProblem(
-                    plan.place, wait.text, remedy, is_warning=True, rank=rank, separator=".\n  "
-                )
+                yield Message.warning(plan.place, wait.text + ".", remedy, rank=rank)
 
 
 def _age(name: str, departure: Departure, endpoint: Endpoint) -> float:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
@@ -13,7 +13,6 @@ from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni.instructions import Instructions, name_scopes
 from etcd_component.plan.patroni.risk import RESUME, Objection
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.text.words import join_words
@@ -46,7 +45,7 @@ def objections(
         yield Objection(_describe(names, exposed), exposed, advice.how_to_pause(exposed, *others))
 
 
-def warn_of_cure(stack: StackPlan, plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warn_of_cure(stack: StackPlan, plan: ClusterPlan) -> Iterator[Message]:
     """Warn if the restarts that end an alarm leave no quorum. No pause is possible by then."""
     seen = stack.observed.patroni.get(plan.cluster.name)
     if seen is None or plan.restore or not recovery.ends_alarm(stack, plan):
@@ -57,10 +56,10 @@ def warn_of_cure(stack: StackPlan, plan: ClusterPlan) -> Iterator[PlanProblem]:
         words = Text("the update goes on to end the alarm, so run {etcd-cluster:status} afterwards")
         advice = by_hand(Action.LOOK, words)
         text = _describe(names, exposed)
-        yield PlanProblem(plan.place, text, advice, is_warning=True, rank=Rank.URGENT)
+        yield Message.warning(plan.place, text, advice, rank=Rank.URGENT)
 
 
-def remind_of_pause(stack: StackPlan, plan: ClusterPlan) -> Iterator[PlanProblem]:
+def remind_of_pause(stack: StackPlan, plan: ClusterPlan) -> Iterator[Message]:
     """Say when to end a pause that carries a primary through stops without a quorum."""
     seen = stack.observed.patroni.get(plan.cluster.name)
     if seen is None or plan.restore:
@@ -70,11 +69,11 @@ def remind_of_pause(stack: StackPlan, plan: ClusterPlan) -> Iterator[PlanProblem
         text = Coded(
             "pause-covers-outage",
             "Patroni in {scopes} must stay paused during this update, and does no failover until"
-            " it is resumed",
+            " it is resumed.",
             scopes=name_scopes(paused),
         )
         advice = by_hand(Action.DECIDE, RESUME)
-        yield PlanProblem(plan.place, text, advice, is_warning=True, separator=". ")
+        yield Message.warning(plan.place, text, advice)
 
 
 def _describe(stopping: Sequence[str], scopes: Sequence[Scope]) -> Coded:

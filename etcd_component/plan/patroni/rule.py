@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Action, Edit, EditKind, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.plan import recovery
@@ -23,7 +23,6 @@ from etcd_component.plan.engine.review_scope import advise_on_other_clusters
 from etcd_component.plan.patroni import demotions, outages, unread_keys, visible_learners
 from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.patroni.risk import Objection
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.pki import certificates
@@ -48,7 +47,7 @@ _DISCONNECT_SOURCES = (
 )
 
 
-def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
+def refusals(stack: StackPlan) -> Iterator[Message]:
     """Refuse an update against which there are objections, unless it is deferred.
 
     Under a saved plan, also refuse an update that would be deferred. A deferral changes the
@@ -64,7 +63,7 @@ def refusals(stack: StackPlan) -> Iterator[PlanProblem]:
         else:
             continue
         for each in found:
-            yield PlanProblem(plan.place, each.text, _ways_out(stack, plan, [each], first))
+            yield Message.refusal(plan.place, each.text, _ways_out(stack, plan, [each], first))
 
 
 def find_deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
@@ -84,20 +83,20 @@ def find_deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
     repairs = recovery.classify(stack, plan).repaired
     leaving = [e.name for e in plan.leaving if e.name in repairs and not stack.run.is_limited]
     serving = tokens.serving_voters(stack, plan, recovery.not_serving(stack, plan))
-    problem = PlanProblem(plan.place, text, _ways_out(stack, plan, found))
+    problem = Message.refusal(plan.place, text, _ways_out(stack, plan, found))
     return Deferral(serving, tuple(leaving), problem)
 
 
-def warnings(stack: StackPlan) -> Iterator[PlanProblem]:
+def warnings(stack: StackPlan) -> Iterator[Message]:
     """Announce a deferral in a preview, and else warn of the demotions that were accepted."""
     for plan in stack.clusters:
         if deferred := find_deferral(stack, plan):
             if stack.run.is_preview:
-                yield replace(deferred.problem, is_warning=True, rank=Rank.URGENT)
+                yield replace(deferred.problem, is_refusal=False, rank=Rank.URGENT)
             continue
         for each in _find_objections(stack, plan):
             advice = by_hand(Action.DECIDE, Text("{etcd_accept_demotion} lets the update go on"))
-            yield PlanProblem(plan.place, each.text, advice, is_warning=True, rank=Rank.URGENT)
+            yield Message.warning(plan.place, each.text, advice, rank=Rank.URGENT)
         yield from outages.warn_of_cure(stack, plan)
         yield from outages.remind_of_pause(stack, plan)
         yield from stored_logins.warnings(stack, plan)

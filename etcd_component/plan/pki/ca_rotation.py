@@ -7,11 +7,11 @@ Each step is one edit and one update.
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import REPEAT_LATER, Edit, EditKind, Remedy
 from etcd_component.model import Cluster
 from etcd_component.plan.pki import ca_renewal, cas_in_use, rotation_steps
 from etcd_component.plan.pki.types import RotationPlan
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.pki import PkiRecord
 from etcd_component.text.words import join_words
@@ -60,7 +60,7 @@ def skips_steps(plan: ClusterPlan) -> bool:
     )
 
 
-def refuse_skipped_steps(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_skipped_steps(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse an edit that skips steps of a rotation, and name all of them."""
     cluster = plan.cluster
     if not skips_steps(plan):
@@ -69,15 +69,17 @@ def refuse_skipped_steps(plan: ClusterPlan) -> Iterator[PlanProblem]:
     if early_signer and cluster.settings.keeps_certificates and cluster.settings.issuer != 1:
         yield _issuer_change_problem(plan)
     elif text := early_signer or _why_removal_is_early(plan):
-        yield PlanProblem(plan.place, text, rotation_steps.advise(plan, may_sign=_may_sign(plan)))
+        yield Message.refusal(
+            plan.place, text, rotation_steps.advise(plan, may_sign=_may_sign(plan))
+        )
 
 
-def refuse_dropping_first_ca(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_dropping_first_ca(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse to drop the protected CA of an unfinished creation. Pulumi would refuse that too."""
     pki, kept = plan.previous.pki, {each.number for each in plan.pki.trust.generated}
     for number in () if pki.is_certified else pki.protected_cas:
         if number not in kept:
-            yield PlanProblem(
+            yield Message.refusal(
                 plan.place,
                 Coded(
                     "first-ca-protected",
@@ -148,8 +150,8 @@ def _why_removal_is_early(plan: ClusterPlan) -> Coded | None:
     )
 
 
-def _issuer_change_problem(plan: ClusterPlan) -> PlanProblem:
-    return PlanProblem(
+def _issuer_change_problem(plan: ClusterPlan) -> Message:
+    return Message.refusal(
         plan.place,
         Coded(
             "client-issuer-changed",

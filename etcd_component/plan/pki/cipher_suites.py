@@ -6,14 +6,14 @@ No trial would show that fault: the agent and the peers use TLS 1.3, which ignor
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.model import Cluster
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render import yaml_text
 
 
-def refuse_only_rsa(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_only_rsa(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse a list of only RSA suites if it may cut off a client.
 
     If this check does not refuse such a list, the validation of the inventory still warns of it.
@@ -23,7 +23,7 @@ def refuse_only_rsa(plan: ClusterPlan) -> Iterator[PlanProblem]:
     lacks_tls_1_3 = settings.options.get("tls-max-version") == "TLS1.2"
     is_new_fault = _refuses_clients(plan.cluster) and not _was_only_rsa(plan)
     if is_new_fault and (may_have_clients or lacks_tls_1_3):
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "cipher-suites-only-rsa",

@@ -12,13 +12,13 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.inventory.values import MAX_LIST_BYTES
 from etcd_component.model import Client, Cluster, resource_names
 from etcd_component.plan.pki.revocations import serials_of
 from etcd_component.plan.pki.types import PermanentRevocations
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.remote_agent.command_line import command_line
 from etcd_component.shared.pki import certificates
@@ -53,7 +53,7 @@ def apply(previous: ClusterRecord, cluster: Cluster) -> tuple[Cluster, Permanent
     )
 
 
-def warn_if_omitted(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warn_if_omitted(plan: ClusterPlan) -> Iterator[Message]:
     """Warn of the entries that this edit drops in vain, and of a return to a revoked generation.
 
     Deleting an entry is harmless, so only the update that first omits it warns.
@@ -66,12 +66,12 @@ def warn_if_omitted(plan: ClusterPlan) -> Iterator[PlanProblem]:
             entries=some_of(omitted),
         )
         fix = (
-            "If your copy of the project is outdated, pull the current one. If the revocation was a"
+            "if your copy of the project is outdated, pull the current one. If the revocation was a"
             " mistake, give the program that is locked out a new certificate: see"
             " `etcd-cluster help access/undo-a-revocation`"
         )
         remedy = by_hand(Action.DECIDE, fix)
-        yield PlanProblem(plan.place, text, remedy, is_warning=True, separator=". ")
+        yield Message.warning(plan.place, text, remedy)
     for client in plan.cluster.settings.clients:
         if number := permanent.ignored_generations.get(client.name):
             text = Coded(
@@ -83,10 +83,10 @@ def warn_if_omitted(plan: ClusterPlan) -> Iterator[PlanProblem]:
                 kept=client.cert_generation,
             )
             fix = f"pull the current project, or set the generation to {client.cert_generation}"
-            yield PlanProblem(plan.place, text, by_hand(Action.DECIDE, fix), is_warning=True)
+            yield Message.warning(plan.place, text, by_hand(Action.DECIDE, fix))
 
 
-def refuse_too_many(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_too_many(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse new serial numbers that do not fit on one command line with the permanent ones."""
     serials, permanent = plan.cluster.settings.revoked, plan.pki.revocations.permanent
     line = command_line([], [("--revoked", each) for each in serials])
@@ -99,7 +99,7 @@ def refuse_too_many(plan: ClusterPlan) -> Iterator[PlanProblem]:
             count=len(serials) - len(new),
         )
         fix = "leave the new ones out, and rotate the CA, which ends all its certificates"
-        yield PlanProblem(plan.place, text, by_hand(Action.UNDO_EDIT, fix))
+        yield Message.refusal(plan.place, text, by_hand(Action.UNDO_EDIT, fix))
 
 
 def _find_permanent(previous: ClusterRecord) -> set[str]:

@@ -8,11 +8,11 @@ So do those that the inventory lists, once their update has finished: see `perma
 from collections.abc import Iterator, Mapping, Sequence
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, Client, Cluster
 from etcd_component.plan.pki.types import PermanentRevocations, RevocationPlan
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.pki import PkiRecord
@@ -69,15 +69,15 @@ def label(client: str, serials: Sequence[str]) -> str:
     return f"{client}:ended-{len(serials)}"
 
 
-def warn_of_unknown_generations(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warn_of_unknown_generations(plan: ClusterPlan) -> Iterator[Message]:
     """Warn of revoked generations that revoke nothing, although their certificates may be valid."""
     for name, number, is_known in _revoked_generations(plan.previous, plan.cluster):
         if not is_known and plan.pki.revocations.may_miss_certificates:
             advice = Text(
-                "If there is one, add its serial number to {etcd_revoked}, or rotate the CA. Then"
+                "if there is one, add its serial number to {etcd_revoked}, or rotate the CA. Then"
                 " delete the entry"
             )
-            yield PlanProblem(
+            yield Message.warning(
                 plan.place,
                 Coded(
                     "revoked-generation-unknown",
@@ -87,8 +87,6 @@ def warn_of_unknown_generations(plan: ClusterPlan) -> Iterator[PlanProblem]:
                     client=name,
                 ),
                 by_hand(Action.DECIDE, advice),
-                is_warning=True,
-                separator=". ",
             )
 
 

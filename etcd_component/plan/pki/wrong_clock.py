@@ -3,14 +3,14 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.plan.pki import ca_renewal
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.values.times import format_utc
 
 
-def refuse_if_valid_on_nodes(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_if_valid_on_nodes(stack: StackPlan) -> Iterator[Message]:
     """Refuse to replace a CA that is valid by the clocks of most nodes.
 
     The replacement would restart the members without the guards that protect Patroni.
@@ -27,6 +27,6 @@ def refuse_if_valid_on_nodes(stack: StackPlan) -> Iterator[PlanProblem]:
                 on_nodes=format_utc(valid[0]),
                 here=format_utc(plan.now),
             )
-            yield PlanProblem(
+            yield Message.refusal(
                 plan.place, text, by_hand(Action.SET_CLOCK, "set the wrong clock first")
             )

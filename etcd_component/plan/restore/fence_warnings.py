@@ -8,10 +8,9 @@ from collections.abc import Iterator, Sequence
 from urllib.parse import urlsplit
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import LeftBehind
@@ -23,7 +22,7 @@ _ADVICE = (
 )
 
 
-def warn_if_weakened(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warn_if_weakened(plan: ClusterPlan) -> Iterator[Message]:
     """Warn if machines have missed a restore, and this update may keep them from being fenced."""
     machines = plan.fencing.left_behind
     if machines and (effects := [*_effects(plan, machines)]):
@@ -40,7 +39,7 @@ def warn_if_weakened(plan: ClusterPlan) -> Iterator[PlanProblem]:
             ". To forget a machine that is wiped, see"
             " `etcd-cluster help missed-restore/forget-a-machine-that-is-wiped`"
         )
-        yield PlanProblem("", text, remedy, is_warning=True, rank=Rank.URGENT, separator=" ")
+        yield Message.warning("", text, remedy, rank=Rank.URGENT)
 
 
 def warn_of_destroy(previous: ClusterRecord) -> Iterator[str]:

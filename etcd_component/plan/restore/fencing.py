@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model import Cluster, Instance
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, FencingPlan, RestorePlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import UNRECORDED, LeftBehind
@@ -64,11 +64,11 @@ def _find_returning(previous: ClusterRecord, cluster: Cluster) -> list[Instance]
     ]
 
 
-def refuse_return_with_former_data(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_return_with_former_data(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse members that were lost in the last restore, and would return with their data."""
     restored, missed = plan.previous.restored, [*plan.fencing.returning]
     if missed and (fix := _missing_edits(plan.previous, plan.cluster, restored, missed)):
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "return-after-missed-restore",

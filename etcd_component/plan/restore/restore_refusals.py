@@ -6,11 +6,11 @@ The *seed* is the one instance that restores the data. The others then join it.
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model import Restore
 from etcd_component.plan.observations import SnapshotFile
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.restore import fencing
 from etcd_component.plan.types import ClusterPlan, RestorePlan, StackPlan
 from etcd_component.shared.machine.finding import MachineFinding
@@ -18,7 +18,7 @@ from etcd_component.shared.restore.restoring import find_quota_problem
 from etcd_component.text.words import join_words
 
 
-def refuse_unsafe(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_unsafe(stack: StackPlan) -> Iterator[Message]:
     """Refuse a restore that could use the wrong data, or leave some members with the old data."""
     for plan in stack.clusters if stack.run.can_check_restores else ():
         if plan.restore:
@@ -28,12 +28,12 @@ def refuse_unsafe(stack: StackPlan) -> Iterator[PlanProblem]:
             yield from fencing.refuse_return_with_former_data(plan)
 
 
-def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[PlanProblem]:
+def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[Message]:
     wanted, number = restore.wanted, restore.wanted.number
     if wanted.rm_former_data:
         last = plan.previous.restored
         older = f"to delete the data from before restore {last}, set number: {last}; "
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "former-data-deleted-too-early",
@@ -56,7 +56,7 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[PlanProb
     # machine.
     for instance in plan.cluster.instances:
         if instance.lost and plan.previous.instance(instance.name).restore.prepared == number:
-            yield PlanProblem(
+            yield Message.refusal(
                 plan.place,
                 Coded(
                     "restore-seed-lost",
@@ -69,7 +69,7 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[PlanProb
     # Refuse to change the seed of a begun restore. The first seed may have switched to the restored
     # data, and would go on serving it beside the new seed.
     if (seed := restore.begun_at) and wanted.survivor not in {"", seed}:
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "restore-seed-changed",
@@ -82,7 +82,7 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[PlanProb
         )
     present = [instance.name for instance in plan.cluster.present]
     if wanted.survivor and wanted.survivor not in present:
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "restore-survivor-unavailable",
@@ -93,7 +93,7 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[PlanProb
         )
     # etcd cannot demote a voter, so the update would fail after it has replaced the data.
     if any(each.name == wanted.survivor and each.learner for each in plan.cluster.present):
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "restore-survivor-is-learner",
@@ -108,7 +108,7 @@ def _check_pending(plan: ClusterPlan, restore: RestorePlan) -> Iterator[PlanProb
         )
 
 
-def _refuse_used_number(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def _refuse_used_number(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse an `etcd_restore` that would restore nothing, because its number was used.
 
     The number of the last restore may stay with the same source, or with `rm_former_data`.
@@ -121,7 +121,7 @@ def _refuse_used_number(plan: ClusterPlan) -> Iterator[PlanProblem]:
     if wanted and not (
         wanted.number == last and (wanted.rm_former_data or wanted.source == source)
     ):
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "restore-number-used",
@@ -136,7 +136,7 @@ def _refuse_used_number(plan: ClusterPlan) -> Iterator[PlanProblem]:
         )
 
 
-def refuse_unusable_snapshot(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_unusable_snapshot(stack: StackPlan) -> Iterator[Message]:
     """Refuse a local snapshot that cannot be restored, before it is uploaded."""
     for name, file in stack.observed.snapshots.items():
         plan = stack.cluster(name)
@@ -145,7 +145,7 @@ def refuse_unusable_snapshot(stack: StackPlan) -> Iterator[PlanProblem]:
             text = Coded(
                 "snapshot-file-unusable", "{etcd_restore}: {problem}", problem=fault.problem
             )
-            yield PlanProblem(plan.place, text, fault.fix)
+            yield Message.refusal(plan.place, text, fault.fix)
 
 
 def _fault(file: SnapshotFile, wanted: Restore, quota: int) -> MachineFinding | None:
@@ -181,7 +181,7 @@ def _fault(file: SnapshotFile, wanted: Restore, quota: int) -> MachineFinding | 
     return find_quota_problem(file.name, file.size, quota)
 
 
-def refuse_if_done_elsewhere(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_if_done_elsewhere(stack: StackPlan) -> Iterator[Message]:
     """Refuse to begin a restore on one node when others have done it: two clusters would serve."""
     for plan in stack.clusters:
         if not (plan.restore and plan.restore.wanted.done_on):
@@ -199,6 +199,6 @@ def refuse_if_done_elsewhere(stack: StackPlan) -> Iterator[PlanProblem]:
                 seed=seed,
             )
             number = Edit("etcd_restore.number", wanted.last_on_nodes + 1)
-            yield PlanProblem(
+            yield Message.refusal(
                 plan.place, text, Remedy("set {number} to restore again", number=number)
             )

@@ -4,14 +4,13 @@ from collections.abc import Iterator
 
 from etcd_component.advice import clients
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.etcd_api import versions
 from etcd_component.etcd_api.auth import NO_END, declared_name
 from etcd_component.model import ROOT, Cluster, Settings, User, releases
 from etcd_component.model.errors import InvalidValue
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.text.words import join_words
@@ -20,7 +19,7 @@ _NAMED = 5
 """A message names at most this many users."""
 
 
-def refuse_patroni_lockout(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_patroni_lockout(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse an update after which Patroni could no longer read etcd's member list.
 
     Do not refuse if the cluster has that fault already, so that the cluster can still be repaired,
@@ -37,7 +36,7 @@ def refuse_patroni_lockout(plan: ClusterPlan) -> Iterator[PlanProblem]:
     former_roles = previous.declared.get("users", {})
     loses_root = any(ROOT in former_roles.get(name, ()) for name in _patroni_users(settings))
     if settings.version not in running or loses_root or previous.adoption.is_auth_off:
-        yield PlanProblem.from_finding(plan.place, locked_out)
+        yield Message.refusal(plan.place, locked_out.problem, locked_out.fix)
 
 
 def check_adoption(settings: Settings) -> None:
@@ -79,7 +78,7 @@ def _find_patroni_lockout(settings: Settings) -> MachineFinding | None:
     )
 
 
-def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[Message]:
     """Warn once of the faults that affect a cluster, and name the upgrade that ends them."""
     cluster = plan.cluster
     settings = cluster.settings
@@ -87,7 +86,7 @@ def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[PlanProblem]:
         return
     is_lenient = versions.lists_members_without_login(settings.version)
     advice = Text(
-        "To upgrade{when}, {how}{first}",
+        "to upgrade{when}, {how}{first}",
         when=" after the adoption" if plan.adopting else "",
         how=_how_to_install(settings, releases.secure(settings.minor)),
         first=f"; but {clients.BEFORE_UPGRADE}" if is_lenient else "",
@@ -99,13 +98,11 @@ def warn_of_known_bugs(plan: ClusterPlan) -> Iterator[PlanProblem]:
         faults=join(". It also ", faults),
     )
     is_severe = versions.skips_checks_in_nested_transactions(settings.version)
-    yield PlanProblem(
+    yield Message.warning(
         plan.place,
         text,
         by_hand(Action.OTHER, advice),
-        is_warning=True,
         rank=Rank.WARNING if is_severe else Rank.MINOR,
-        separator=". ",
     )
 
 

@@ -4,16 +4,16 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text, either
 from etcd_component.plan import recovery
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.text.words import join_words
 
 
-def refuse_omission(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_omission(stack: StackPlan) -> Iterator[Message]:
     """Refuse an S3 or SFTP target without a passphrase, recipients or `passphrase: false`.
 
     A restore only gets a warning, and so does a recovery of any cluster, because a refusal stops
@@ -44,7 +44,7 @@ def _begins_leak(plan: ClusterPlan, targets: tuple[str, ...]) -> bool:
     return not is_restoring and any(name not in before.get("targets", {}) for name in targets)
 
 
-def _problem(plan: ClusterPlan, targets: tuple[str, ...], *, is_warning: bool) -> PlanProblem:
+def _problem(plan: ClusterPlan, targets: tuple[str, ...], *, is_warning: bool) -> Message:
     text = Coded(
         "backups-unencrypted",
         "backups {go} to {targets} unencrypted, with every key and password hash",
@@ -61,4 +61,4 @@ def _problem(plan: ClusterPlan, targets: tuple[str, ...], *, is_warning: bool) -
             'pass False or "false" as that argument',
         ),
     )
-    return PlanProblem(plan.place, text, remedy, is_warning=is_warning)
+    return Message.refusal(plan.place, text, remedy, only_warns=is_warning)

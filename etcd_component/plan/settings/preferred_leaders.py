@@ -7,10 +7,10 @@ so the update skips a machine that is down, which keeps its preference until a l
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.model import Cluster
 from etcd_component.model.zones import Zones
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.settings.types import ZonesPlan
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
@@ -33,17 +33,15 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> ZonesPlan:
     )
 
 
-def warn_of_unreached_members(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def warn_of_unreached_members(plan: ClusterPlan) -> Iterator[Message]:
     """Warn of the machines that keep their former preference, because they are down."""
     if missed := [each.name for each in plan.cluster.instances if each.keeps_preference]:
-        yield PlanProblem(
+        yield Message.warning(
             plan.place,
             Coded(
                 "leader-preference-not-delivered",
                 "without a working login, {names} will not learn which voters to prefer as leader",
                 names=join_words(missed),
             ),
-            Remedy("Run {up} when the login works again", up=UP),
-            is_warning=True,
-            separator=". ",
+            Remedy("run {up} when the login works again", up=UP),
         )

@@ -3,14 +3,14 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, either
 from etcd_component.plan import recovery
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import StackPlan
 
 
-def refuse_exposed(stack: StackPlan) -> Iterator[PlanProblem]:
+def refuse_exposed(stack: StackPlan) -> Iterator[Message]:
     """Refuse each secret that would become visible. A recovery only gets a warning."""
     if not stack.run.is_update:
         return
@@ -29,7 +29,7 @@ def refuse_exposed(stack: StackPlan) -> Iterator[PlanProblem]:
                 " only passwords and private keys stay encrypted",
             )
             fix = Text("use a value that is not confidential, and {how}", how=_how_to_unmark(place))
-        yield PlanProblem(place, text, by_hand(Action.OTHER, fix), is_warning=is_warning)
+        yield Message.refusal(place, text, by_hand(Action.OTHER, fix), only_warns=is_warning)
 
 
 def _how_to_unmark(place: str) -> str:

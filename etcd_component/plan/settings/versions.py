@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.codes import Coded
-from etcd_component.plan.problem import PlanProblem
+from etcd_component.advice.message import Message
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.members import version as decide
@@ -11,7 +11,7 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.text.words import join_words
 
 
-def refuse_unsupported_change(plan: ClusterPlan) -> Iterator[PlanProblem]:
+def refuse_unsupported_change(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse a change that the agent's rule would refuse, given the versions in the state."""
     if plan.restore:
         return  # A restore starts all members with the declared version, so any change is possible.
@@ -31,7 +31,7 @@ def refuse_unsupported_change(plan: ClusterPlan) -> Iterator[PlanProblem]:
     # Report only the first reason, because the update would stop at the first member that refuses.
     if objection := next(filter(None, map(_objection, changes)), None):
         versions = join_words(sorted({running[each] for each in changing}))
-        yield PlanProblem(
+        yield Message.refusal(
             plan.place,
             Coded(
                 "version-change-unsupported",

@@ -4,13 +4,12 @@ from collections.abc import Iterable, Iterator
 from itertools import combinations, product
 
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.message import Rank
+from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.model import Cluster
 from etcd_component.model.zones import Zones
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.text.suggestions import hint
 from etcd_component.text.words import join_words
@@ -18,7 +17,7 @@ from etcd_component.text.words import join_words
 _ENOUGH_ZONES = 3
 
 
-def warn_of_weak_layout(stack: StackPlan) -> Iterator[PlanProblem]:
+def warn_of_weak_layout(stack: StackPlan) -> Iterator[Message]:
     """Warn of weaknesses in how the voters are spread over zones after the update.
 
     Never refuse, because the repair after the loss of a zone passes through such layouts.
@@ -32,23 +31,21 @@ def warn_of_weak_layout(stack: StackPlan) -> Iterator[PlanProblem]:
         yield from (each for each in found if not has_placeholder(each.text + each.remedy))
 
 
-def _warning(plan: ClusterPlan, text: Coded, advice: str, separator: str = "; ") -> PlanProblem:
+def _warning(plan: ClusterPlan, text: Coded, advice: str) -> Message:
     remedy = by_hand(Action.OTHER, advice)
-    return PlanProblem(
-        plan.place, text, remedy, is_warning=True, rank=Rank.MINOR, separator=separator
-    )
+    return Message.warning(plan.place, text, remedy, rank=Rank.MINOR)
 
 
-def _check_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[PlanProblem]:
+def _check_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[Message]:
     cluster = plan.cluster
     voters = [each.name for each in cluster.voters]
     staying = {each.name for each in cluster.present}
     gone = [name for name in plan.previous.present if name not in staying]
     when = f"after the removal of {join_words(gone)}, " if gone else ""
     if len(zones.names(voters)) < _ENOUGH_ZONES:
-        fix = "Spread the voters over at least three zones"
+        fix = "spread the voters over at least three zones"
     else:
-        fix = f"Keep at most {cluster.fault_tolerance} of them in any zone"
+        fix = f"keep at most {cluster.fault_tolerance} of them in any zone"
     for zone in zones.names(voters):
         if (left := len(zones.instances_outside(zone, voters))) < cluster.quorum:
             text = Coded(
@@ -62,7 +59,7 @@ def _check_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[PlanProblem]:
                 voters=len(voters),
                 quorum=cluster.quorum,
             )
-            yield _warning(plan, text, fix, ". ")
+            yield _warning(plan, text, fix)
     if zones.by_instance and (unplaced := zones.instances_in(None, voters)):
         text = Coded(
             "zone-missing",
@@ -70,12 +67,10 @@ def _check_quorum(plan: ClusterPlan, zones: Zones) -> Iterator[PlanProblem]:
             " previews, the status and alerts assume",
             names=join_words(unplaced),
         )
-        yield _warning(plan, text, Text("Set it on all {hosts}"), ". ")
+        yield _warning(plan, text, Text("set it on all {hosts}"))
 
 
-def _check_names(
-    plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]
-) -> Iterator[PlanProblem]:
+def _check_names(plan: ClusterPlan, zones: Zones, others: Iterable[Cluster]) -> Iterator[Message]:
     for first, second in combinations(zones.names(zones.by_instance), 2):
         if first.lower() == second.lower():
             yield _warning(
@@ -108,7 +103,7 @@ def _check_names(
             yield _warning(plan, text, Text("give both the same {etcd_zone}"))
 
 
-def _check_leader_zone(plan: ClusterPlan, zones: Zones) -> Iterator[PlanProblem]:
+def _check_leader_zone(plan: ClusterPlan, zones: Zones) -> Iterator[Message]:
     voters = [each.name for each in plan.cluster.voters]
     if not zones.leader or zones.preferred_leaders(voters):
         return

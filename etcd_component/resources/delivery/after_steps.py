@@ -256,7 +256,7 @@ class Deliveries:
                 display.show(task)
         with self._warn_on_crash():
             unreached = warn_of_new_voters(self._context.plan, procedure.deployer.probe_failures)
-            warnings = [*closing_lines.warnings(procedure), *(e.as_message() for e in unreached)]
+            warnings = [*closing_lines.warnings(procedure), *unreached]
             for warning in warnings:
                 display.show(warning.map_texts(partial(render, terms=self._context.cluster.terms)))
 

@@ -275,4 +275,4 @@ def _without_proofs(report: DeliveryReport) -> DeliveryReport:
 
 def _warning(code: str, *clauses: str, remedy: str) -> Message:
     headline, *details = (each + "." for each in clauses)
-    return Message(headline, tuple(details), remedy + ".", code, separator="\n  ")
+    return Message(headline, remedy + ".", details=tuple(details), code=code)

@@ -158,7 +158,7 @@ async def _admit_or_refuse(removals: Sequence[_Removal]) -> None:
     for each, check in checks:
         for warning in reachability_problems.warn_of_unseen(each.plan, check.step, check.seen):
             in_terms = partial(render, terms=each.plan.cluster.terms)
-            display.show(warning.as_message().map_texts(in_terms))
+            display.show(warning.map_texts(in_terms))
 
 
 async def _check_all(removals: Sequence[_Removal]) -> list[tuple[_Removal, RemovalCheck]]:

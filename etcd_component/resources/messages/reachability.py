@@ -128,7 +128,6 @@ def find_unreachable(cluster: Cluster) -> dict[str, Message]:
             remedy=Text("{etcd-cluster:status} shows why, and what to do; ") + NEW_ADDRESS,
             code=MEMBER_DOWN,
             subjects=(instance.name,),
-            separator=". ",
         )
         for instance, problem in problems
         if problem

@@ -26,7 +26,6 @@ from etcd_component.plan.engine.replace_option import RefusedReplacement
 from etcd_component.plan.monitor.build import plan_monitor
 from etcd_component.plan.monitor.types import MonitorPlan
 from etcd_component.plan.patroni import demotions
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import already_done, dependent_units, drift_warnings, removals, zones
 from etcd_component.preview.changes.adoption import describe_settings, describe_takeover
@@ -63,10 +62,10 @@ class Reporter:
         """Show a message after `words` has rewritten it."""
         display.show(message.map_texts(self.words))
 
-    def warn(self, *messages: str | PlanProblem) -> None:
+    def warn(self, *messages: str | Message) -> None:
         """Show each message as a warning."""
         for each in messages:
-            self.show(each.as_message() if isinstance(each, PlanProblem) else Message(each))
+            self.show(each if isinstance(each, Message) else Message(each))
 
     def show_settings_warnings(self, plan: StackPlan) -> None:
         """Show the warnings about the settings, which recur until the settings are edited."""
@@ -117,7 +116,7 @@ class Reporter:
                 # Show the warnings about the settings, because a value without effect may be the
                 # cause.
                 self.show_settings_warnings(plan)
-        raise InvalidInventory(each.as_error() for each in plan.refusals)
+        raise InvalidInventory(plan.errors)
 
     def show_summary(self, plan: StackPlan, drift: DriftObserver | None) -> None:
         """Show which members leave. In a preview, show all other changes too."""
@@ -139,7 +138,7 @@ class Reporter:
             return
         changes = self._describe_changes(plan, leaving, drift)
         if leaving:
-            self.show(replace(removal, headline=changes, is_summary=True))
+            self.show(replace(removal, text=changes, is_summary=True))
         else:
             display.summary(self.words(changes))
         for text in login_corrections(plan):

@@ -21,14 +21,6 @@ class MachineFinding:
     fix: Remedy
 
 
-@dataclass(frozen=True)
-class MachineWarning:
-    """A warning that does not stop the run."""
-
-    text: str
-    is_urgent: bool = False
-
-
 def format_sentences(finding: MachineFinding | None) -> str:
     """Return the problem and the fix as two sentences without the last full stop; "" for None."""
     if finding is None:

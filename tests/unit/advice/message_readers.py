@@ -25,7 +25,7 @@ _OF_STRINGS = {
 }
 _OF_PATTERNS = {"search", "match", "fullmatch", "findall", "finditer", "sub", "subn", "escape"}
 _KEEP_WORDS = {"lower", "casefold", "upper", "strip", "lstrip", "rstrip", "splitlines", "split"}
-_BUILDERS = {"Text", "Coded", "Remedy", "Message", "by_hand"}
+_BUILDERS = {"Text", "Coded", "Remedy", "Message", "refusal", "warning", "by_hand"}
 _MESSAGE = re.compile(
     r"(\w+_)?(problem|fix|remedy|advice|message|reason|sentence|clause|objection|warning|why"
     r"|headline|refusal)|reason_\w+"

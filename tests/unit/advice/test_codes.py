@@ -7,8 +7,8 @@ from collections import Counter
 import pytest
 
 from etcd_component.advice.codes import Coded, code_of
+from etcd_component.advice.message import Message
 from etcd_component.advice.text import Text, capitalise, join, render_for_arguments
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
@@ -38,9 +38,12 @@ def test_a_code_stays_when_words_are_added(message):
 
 def test_every_kind_of_refusal_has_the_code_of_its_message():
     assert (
-        PlanProblem("etcd", GONE).code == Refusal(GONE).code == RefuseVerdict(GONE).code == "gone"
+        Message.refusal("etcd", GONE).code
+        == Refusal(GONE).code
+        == RefuseVerdict(GONE).code
+        == "gone"
     )
-    assert PlanProblem("etcd", "plain words").code == ""
+    assert Message.refusal("etcd", "plain words").code == ""
 
 
 def test_each_code_names_one_message_in_words_that_a_search_finds():
@@ -52,7 +55,7 @@ def test_each_code_names_one_message_in_words_that_a_search_finds():
 
 @pytest.mark.usefixtures("declared")
 @pytest.mark.parametrize(
-    "subject", [GONE, PlanProblem("etcd", GONE), RefuseVerdict(GONE), Refusal(GONE)]
+    "subject", [GONE, Message.refusal("etcd", GONE), RefuseVerdict(GONE), Refusal(GONE)]
 )
 def test_a_comparison_needs_the_code_and_each_named_value(subject):
     assert subject == Code("gone") == subject == Code("gone", name="etcd-2")

@@ -9,7 +9,7 @@ from etcd_component.cli.engine.messages import Messages
 from etcd_component.command_lines.message_protocol import decode, encode
 
 DOWN = Message("etcd-2 is down", remedy="start it", code=MEMBER_DOWN, subjects=("etcd-2",))
-UNCHECKED = replace(DOWN, headline="a split brain is not ruled out", remedy="")
+UNCHECKED = replace(DOWN, text="a split brain is not ruled out", remedy="")
 RESUME = Message("resume it", rank=Rank.URGENT, afterwards="resume it")
 
 
@@ -51,10 +51,10 @@ def test_a_changed_primary_comes_after_other_warnings(update):
 def test_the_members_summary_precedes_that_of_a_parallel_delivery(direction):
     note = Message("", rank=Rank.NOTE, is_summary=True)
     parallel = (
-        replace(note, headline="etcd-4 leaves", afterwards="etcd-4 left"),
-        replace(note, headline="delivered", code=DELIVERED),
+        replace(note, text="etcd-4 leaves", afterwards="etcd-4 left"),
+        replace(note, text="delivered", code=DELIVERED),
     )
-    first, last = (replace(note, headline=text) for text in ("first", "same primary"))
+    first, last = (replace(note, text=text) for text in ("first", "same primary"))
     screen = Messages(ShownMessages(), is_preview=False)
     for each in (first, *parallel[::direction], last):
         screen.add(decode(encode(each), Rank.NOTE))
@@ -64,7 +64,7 @@ def test_the_members_summary_precedes_that_of_a_parallel_delivery(direction):
 
 @pytest.mark.parametrize("found", [(DOWN, UNCHECKED), (UNCHECKED, DOWN)])
 def test_one_cause_is_one_warning_and_keeps_its_remedy(update, found):
-    drift = replace(DOWN, headline="its unit is inactive", subjects=("etcd-2", "etcd-3"))
+    drift = replace(DOWN, text="its unit is inactive", subjects=("etcd-2", "etcd-3"))
     assert update(*found, previewed=[drift]) == [[], ["etcd-2 is down; start it"]]
 
 
@@ -84,7 +84,7 @@ def test_a_similar_warning_is_another_one(update, previewed):
 
 def test_what_the_summary_of_the_preview_has_announced_is_not_repeated(update):
     leaves = Message("a-3 leaves", code="removal", subjects=("a",), rank=Rank.MINOR)
-    summary = replace(leaves, headline="a-4 joins. Then a-3 leaves", is_summary=True)
+    summary = replace(leaves, text="a-4 joins. Then a-3 leaves", is_summary=True)
     assert update(leaves, previewed=[summary]) == [[], []]
 
 

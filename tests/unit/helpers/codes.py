@@ -12,7 +12,7 @@ from etcd_component.shared.operations.table_rows import ROWS
 from tests.unit.helpers.source_code import PACKAGE
 
 _MESSAGE_FIELDS = ("text", "reason", "problem")
-"""Where a `PlanProblem`, a verdict and a finding have their message."""
+"""Where a `Message`, a verdict and a finding have their message."""
 
 
 @functools.cache

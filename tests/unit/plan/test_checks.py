@@ -6,6 +6,7 @@ from dataclasses import fields, replace
 import pytest
 
 from etcd_component import InvalidInventory
+from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Edit, Remedy, steps
 from etcd_component.advice.text import render_for_arguments
 from etcd_component.inventory import Configuration
@@ -18,20 +19,21 @@ from etcd_component.plan.checks import (
     run_stages,
 )
 from etcd_component.plan.observations import Observations
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.resources.review import phases
 from etcd_component.resources.review.phases import UpdateReview
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.source_code import called, sources, walk
 
-PROBLEM, LIST = f"{PlanProblem.__module__}.PlanProblem", f"{run_stages.__module__}.CHECKS"
+MESSAGE, LIST = f"{Message.__module__}.Message", f"{run_stages.__module__}.CHECKS"
+PROBLEMS = {f"{MESSAGE}.refusal", f"{MESSAGE}.warning"}
 NOT_LISTED = {
     "root_password.unchanged_warning": "compares generated passwords, which only an output has",
     "reachability_problems.refuse_removal": "needs the servers' probes after the joins",
     "reachability_problems.warn_of_new_voters": "needs the servers' probes after the joins",
 }
 MAY_RAISE = {
+    "types.StackPlan": "converts the refusals of the list",
     "reporter.Reporter": "shows the refusals of the list",
     "preflight._review": "shows the refusals of the list",
     "cluster.EtcdCluster": "validates its arguments against those of the program's other clusters",
@@ -53,8 +55,8 @@ OBSERVED_BEFORE = {
 }
 """A review fills these fields of `Observations` only then. `observe.edit` fills the others."""
 LOST = Edit("etcd_lost", True)
-REFUSAL = PlanProblem("etcd-1", "it is gone", Remedy("set {lost}", lost=LOST))
-WARNING = replace(REFUSAL, is_warning=True)
+REFUSAL = Message.refusal("etcd-1", "it is gone", Remedy("set {lost}", lost=LOST))
+WARNING = replace(REFUSAL, is_refusal=False)
 
 
 def definitions(trees):
@@ -105,7 +107,7 @@ def reachable(defined, roots):
 
 
 def unlisted(trees):
-    """Return all that makes or returns a `PlanProblem`, and that the list does not lead to."""
+    """Return the checks that the list does not lead to. In `plan`, any `Message` makes one."""
     defined = definitions(trees)
     reached = reachable(defined, [LIST])
     return {
@@ -114,7 +116,7 @@ def unlisted(trees):
         if name not in reached
         for each in walk(node)
         if (part := getattr(each, "func", None) or getattr(each, "returns", None))
-        if PROBLEM in references(part, names)
+        if {*references(part, names)} & (PROBLEMS | {MESSAGE} if ".plan." in name else PROBLEMS)
     }
 
 
@@ -134,30 +136,29 @@ def test_every_check_is_listed():
 @pytest.mark.parametrize(
     "code",
     [
-        "def _any(plan): yield PlanProblem('', '')",
-        "def _any(plan): return [PlanProblem.from_finding('', found)]",
-        "def _any(plan) -> Iterator[PlanProblem]: yield from other(plan)",
-        "class _any:\n def __call__(self, plan): yield PlanProblem('', '')",
-        "_any = lambda plan: [PlanProblem('', '')]",
+        "def _any(plan): yield Message.refusal('', '')",
+        "def _any(plan): return [Message.warning('', '')]",
+        "def _any(plan) -> Iterator[Message]: yield from other(plan)",
+        "class _any:\n def __call__(self, plan): yield Message.refusal('', '')",
+        "_any = lambda plan: [Message.refusal('', '')]",
     ],
 )
 def test_a_check_is_missed_until_it_has_an_entry(folder, code):
     def with_entries(entries):
         head = f"from etcd_component.{folder.replace('/', '.')} import own"
         return {
-            f"{folder}/own.py": ast.parse(
-                f"from {PlanProblem.__module__} import PlanProblem\n{code}"
-            ),
+            f"{folder}/own.py": ast.parse(f"from {Message.__module__} import Message\n{code}"),
             "plan/checks.py": ast.parse(f"{head}\nCHECKS = [{entries}]"),
         }
 
-    assert unlisted(with_entries("")) == {"own._any"}
+    is_check = folder != "observe" or "Message." in code
+    assert unlisted(with_entries("")) == ({"own._any"} if is_check else set())
     assert unlisted(with_entries("own._any")) == set()
 
 
 def test_a_variable_with_the_name_of_a_check_is_no_entry():
-    code = f"""from {PlanProblem.__module__} import PlanProblem
-def protected(plan): yield PlanProblem('', '')
+    code = f"""from {Message.__module__} import Message
+def protected(plan): yield Message.refusal('', '')
 def listed(plan): return [protected for protected in plan]
 CHECKS = [listed]"""
     assert unlisted({"plan/checks.py": ast.parse(code)}) == {"checks.protected"}
@@ -168,25 +169,25 @@ def test_no_check_drops_the_problems_of_another():
     checks = {
         name
         for name, (node, names) in defined.items()
-        if getattr(node, "returns", None) and PROBLEM in references(node.returns, names)
+        if getattr(node, "returns", None) and MESSAGE in references(node.returns, names)
     }
     dropping = {
         short(name)
         for name in checks
         for each in walk(defined[name][0])
         if isinstance(each, ast.Expr) and isinstance(each.value, ast.Call)
-        if {PROBLEM, *checks} & {*references(each.value.func, defined[name][1])}
+        if {*PROBLEMS, *checks} & {*references(each.value.func, defined[name][1])}
     }
     assert not dropping, "add `yield` or `yield from`"
 
 
 def test_each_function_of_the_plan_has_a_caller():
-    """Find an unlisted check that yields a text or a finding instead of a `PlanProblem`."""
+    """Find an unlisted check that yields a text or a finding instead of a `Message`."""
     defined = definitions(sources())
     own = {name for name in defined if name.startswith("etcd_component.plan.")}
     functions = {name for name in own if isinstance(defined[name][0], ast.FunctionDef)}
     unused = functions - reachable(defined, defined.keys() - own)
-    assert not unused, "delete it, or have it yield a PlanProblem and add it to CHECKS"
+    assert not unused, "delete it, or have it yield a Message and add it to CHECKS"
 
 
 def test_no_check_reads_an_observation_that_is_made_after_its_stage():
@@ -213,10 +214,9 @@ def test_no_other_code_refuses_an_update_with_a_configuration_error():
     found = {
         short(name)
         for name, (node, _) in definitions(trees).items()
-        if name != PROBLEM
         if {"InvalidInventory", "ConfigurationError"} & {*map(called, walk(node))}
     }
-    assert found == {*MAY_RAISE}, "yield a PlanProblem from a listed check instead"
+    assert found == {*MAY_RAISE}, "yield a Message from a listed check instead"
 
 
 def performed(monkeypatch, *, is_preview, has_machines):

@@ -1,4 +1,4 @@
-"""Every `PlanProblem` that the plan makes has a code, also where no test reaches it."""
+"""Every refusal and warning of the plan has a code, also where no test reaches it."""
 
 import ast
 
@@ -22,11 +22,13 @@ def is_coded(node, function, declared):
     match node:
         case ast.Call():
             return called(node) in {"Coded", *declared}
+        case ast.Attribute(attr="problem"):
+            return True  # A finding of a rule that the agent shares has its own code.
         case ast.Attribute(attr=name):
             return name in declared
         case ast.BoolOp(values=values):
             return all(is_coded(each, function, declared) for each in values)
-        case ast.Starred(value):
+        case ast.Starred(value) | ast.BinOp(value):
             return is_coded(value, function, declared)
         case ast.Name(name):
             bound = [*bindings(name, function)]
@@ -46,10 +48,7 @@ def bindings(name, function):
 
 
 def without_code(trees):
-    """Return the places of such problems.
-
-    `PlanProblem.from_finding` has the code of the finding.
-    """
+    """Return the places of such problems."""
     declared = declared_as_coded([*sources().values(), *trees.values()])
     return [
         f"{path}:{node.lineno}"
@@ -57,7 +56,8 @@ def without_code(trees):
         for function in walk(tree)
         if isinstance(function, ast.FunctionDef)
         for node in walk(function)
-        if called(node) == "PlanProblem" and not is_coded(node.args[1], function, declared)
+        if called(node) in {"refusal", "warning"} and ast.unparse(node.func).startswith("Message.")
+        if not is_coded(node.args[1], function, declared)
     ]
 
 
@@ -69,15 +69,15 @@ def test_every_problem_has_a_code():
 @pytest.mark.parametrize(
     ("code", "count"),
     [
-        ('def a(): return PlanProblem("", Coded("gone", "it is gone"))', 0),
-        ('def a(): return PlanProblem("", Text("it is gone"))', 1),
-        ('def a(name): return PlanProblem("", f"{name} is gone")', 1),
-        ('def a(): text = Coded("gone", "it is gone"); return PlanProblem("", text)', 0),
-        ('def a(): text = Coded("gone", ""); text = "it is gone"; return PlanProblem("", text)', 1),
-        ('def a(text: Coded): return PlanProblem("", text)', 0),
-        ('def a(text: str): return PlanProblem("", text)', 1),
-        ('def a(): return PlanProblem("", b())\ndef b() -> Coded: ...', 0),
-        ('def a(): return PlanProblem("", b())\ndef b() -> str: ...', 1),
+        ('def a(): return Message.refusal("", Coded("gone", "it is gone"))', 0),
+        ('def a(): return Message.refusal("", Text("it is gone"))', 1),
+        ('def a(name): return Message.refusal("", f"{name} is gone")', 1),
+        ('def a(): text = Coded("gone", "it is gone"); return Message.refusal("", text)', 0),
+        ('def a(): text = Coded("gone", ""); text = "gone"; return Message.refusal("", text)', 1),
+        ('def a(text: Coded): return Message.refusal("", text)', 0),
+        ('def a(text: str): return Message.refusal("", text)', 1),
+        ('def a(): return Message.refusal("", b())\ndef b() -> Coded: ...', 0),
+        ('def a(): return Message.refusal("", b())\ndef b() -> str: ...', 1),
     ],
 )
 def test_a_problem_without_a_code_is_found(code, count):

@@ -47,7 +47,7 @@ def with_certificate_for(days):
 
 
 def is_refused(check, stack):
-    return any(not each.is_warning for each in check(stack))
+    return any(each.is_refusal for each in check(stack))
 
 
 def test_a_repair_passes_only_if_its_member_is_down(check):

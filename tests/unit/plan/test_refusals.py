@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
+from etcd_component.advice.message import Message
 from etcd_component.model import Cluster
 from etcd_component.plan import conflicts
 from etcd_component.plan.checks import CheckStage
 from etcd_component.plan.members.learners import refuse_join_over_limit
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
@@ -34,7 +34,7 @@ def with_instance(model: Cluster, seq: int, **changes: Any) -> Cluster:
     return dataclasses.replace(model, instances=instances)
 
 
-def refusals_of(before: LastUpdate, desired: Cluster) -> list[PlanProblem]:
+def refusals_of(before: LastUpdate, desired: Cluster) -> list[Message]:
     return refused(before, desired, stage=CheckStage.PREDICTION)
 
 

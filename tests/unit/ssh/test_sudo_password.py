@@ -121,7 +121,7 @@ def test_a_refused_password_is_neither_a_boot_nor_a_replaced_machine(is_new):
         having_seen(stack_plan_of(None, MODEL), machines=answers), CheckStage.MACHINES
     )
     (problem,) = *plan.refusals, *plan.warnings
-    assert (problem, problem.is_warning) == (Code("machines-without-sudo"), not is_new)
+    assert (problem, problem.is_refusal) == (Code("machines-without-sudo"), is_new)
 
 
 @pytest.mark.parametrize(("reason", "is_up"), [(REFUSED, True), ("Connection refused", False)])

@@ -44,13 +44,13 @@ def copy_findings(cluster: DesiredCluster, stack: str, now: float) -> Iterator[S
         if files.has_refused_certificate:
             type_ = replace(type_, urgency=Urgency.OUTAGE)
         remedy = Remedy(
-            "Unless you have done so, run {write} and {copy}. Then run {confirm}",
+            "unless you have done so, run {write} and {copy}. Then run {confirm}",
             write=Command(commands.write_command(name, cluster.clients.get(name, ""))),
             copy=Manual(Action.OTHER, "replace the files on each machine of the client"),
             confirm=Command(commands.confirm_command(name)),
         )
         problem = "it may still have " + ", and ".join(_describe_files(files, now))
-        yield StatusFinding(type_, problem, remedy, name, note=True, separator=". ")
+        yield StatusFinding(type_, problem, remedy, name, note=True)
 
 
 def _describe_files(files: OutdatedFiles, now: float) -> Iterator[str]:

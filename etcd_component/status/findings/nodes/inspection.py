@@ -130,14 +130,7 @@ def node_findings(
         yield StatusFinding(OWNER, message, _DELETE_STACK, row.name, explains=(row.name,))
         return  # Its files are the other stack's, and no repair would be accepted.
     for dependent in facts.dependents:
-        yield StatusFinding(
-            DEPENDENT_UNIT,
-            dependent.problem,
-            dependent.fix,
-            row.name,
-            note=True,
-            separator=". Fix: ",
-        )
+        yield StatusFinding(DEPENDENT_UNIT, dependent.problem, dependent.fix, row.name, note=True)
     yield from python_findings(row, files, facts)
     if not facts.owner:
         yield row.repair_finding(OWNER, "the node is no longer claimed by this stack")

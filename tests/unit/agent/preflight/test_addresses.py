@@ -4,6 +4,7 @@ import socket
 
 import pytest
 
+from etcd_component.advice.message import Message
 from etcd_component.agent.decide.claiming import MachineUse
 from etcd_component.agent.decide.node_state import JOINED, NodeState
 from etcd_component.agent.etcd import own_address
@@ -11,7 +12,7 @@ from etcd_component.agent.preflight import network, ownership
 from etcd_component.agent.preflight import subject as subjects
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import host, tcp
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 from tests.unit.agent.claims import CLAIM, subject
 
 PRIMARY, SECONDARY, PUBLIC = "10.0.0.1", "10.0.0.5", "192.0.2.1"
@@ -52,7 +53,7 @@ def test_the_certificate_needs_the_source_address(options, missing):
 def test_a_running_member_is_only_warned(monkeypatch):
     monkeypatch.setattr(subjects.Subject, "has_joined", True)
     checked = subject(address=SECONDARY, peers="etcd-2=https://10.0.0.2:2380")
-    assert [*map(type, network.source_address(checked))] == [MachineWarning]
+    assert [*map(type, network.source_address(checked))] == [Message]
 
 
 @pytest.mark.parametrize(
@@ -60,10 +61,10 @@ def test_a_running_member_is_only_warned(monkeypatch):
     [
         (PUBLIC, "", MachineFinding),
         (PUBLIC, PRIMARY, MachineFinding),
-        (PUBLIC, "0.0.0.0", MachineWarning),
-        (PUBLIC, "::", MachineWarning),
+        (PUBLIC, "0.0.0.0", Message),
+        (PUBLIC, "::", Message),
         ("lb", "", MachineFinding),
-        ("lb", PRIMARY, MachineWarning),
+        ("lb", PRIMARY, Message),
     ],
 )
 def test_a_forwarded_address_needs_a_listen_address(address, listen, kind):

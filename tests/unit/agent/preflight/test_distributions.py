@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from etcd_component.advice.message import Message
 from etcd_component.agent.member.installation import software
 from etcd_component.agent.preflight import (
     command,
@@ -16,7 +17,7 @@ from etcd_component.agent.preflight import (
 )
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import host
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 from etcd_component.shared.machine.paths import Paths
 
 
@@ -33,9 +34,9 @@ def results(check, *, has_joined=False, **options):
         ({}, [MachineFinding]),
         ({"dnf": "echo age-0:1.2.1-1.el9.x86_64"}, []),
         ({"dnf": "echo Unable to read consumer identity"}, [MachineFinding]),
-        ({"dnf": "exit 1"}, [MachineWarning]),
+        ({"dnf": "exit 1"}, [Message]),
         ({"zypper": "exit 104"}, [MachineFinding]),
-        ({"zypper": "exit 7"}, [MachineWarning]),
+        ({"zypper": "exit 7"}, [Message]),
         ({"dnf": "exit 1", "zypper": "exit 0"}, []),
         ({"apt-get": "exit 1", "apt-cache": "echo Candidate: 1.1.1-1"}, []),
     ],
@@ -55,7 +56,7 @@ def test_age_must_be_installed_or_in_a_repository(tmp_path, monkeypatch, program
     ("label", "enforce", "has_joined", "expected"),
     [
         ("user_home_t", "1", False, [MachineFinding]),
-        ("admin_home_t", "1", True, [MachineWarning]),
+        ("admin_home_t", "1", True, [Message]),
         ("user_tmp_t", "1", False, [MachineFinding]),
         ("user_home_t", "0", False, []),
         ("bin_t", "1", False, []),

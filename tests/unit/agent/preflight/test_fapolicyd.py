@@ -5,9 +5,10 @@ from types import SimpleNamespace
 
 import pytest
 
+from etcd_component.advice.message import Message
 from etcd_component.agent.preflight import fapolicyd
 from etcd_component.agent.system import systemd
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 from tests.unit.agent.claims import PACKAGED_ONLY
 
 
@@ -48,12 +49,12 @@ def test_the_default_rules_are_refused_and_the_advised_ones_cure_that(check):
         ({"rules": "allow perm=any all : dir=/opt/,/usr/local/\n" + PACKAGED_ONLY}, []),
         (
             {"rules": "allow perm=execute uid=etcd : dir=/opt/etcd/\n" + PACKAGED_ONLY},
-            [MachineWarning],
+            [Message],
         ),
         ({"rules": "allow perm=any all : dir=/opt/other/\n" + PACKAGED_ONLY}, [MachineFinding]),
-        ({"trust": "/opt/etcd/versions/3.6.16/bin/etcd 1 00\n"}, [MachineWarning]),
-        ({"method": "package"}, [MachineWarning]),
-        ({"has_joined": True}, [MachineWarning]),
+        ({"trust": "/opt/etcd/versions/3.6.16/bin/etcd 1 00\n"}, [Message]),
+        ({"method": "package"}, [Message]),
+        ({"has_joined": True}, [Message]),
         ({"has_joined": True, "is_adopted": True}, [MachineFinding]),
     ],
 )
@@ -63,7 +64,7 @@ def test_only_a_member_that_could_not_start_is_refused(check, situation, kinds):
 
 @pytest.mark.parametrize(
     ("program", "kind"),
-    [("/usr/local/bin/etcd", MachineFinding), ("/usr/bin/etcd", MachineWarning)],
+    [("/usr/local/bin/etcd", MachineFinding), ("/usr/bin/etcd", Message)],
 )
 def test_a_preinstalled_etcd_is_refused_unless_it_is_packaged(check, monkeypatch, program, kind):
     monkeypatch.setattr(fapolicyd.software, "system_program", lambda _: program)

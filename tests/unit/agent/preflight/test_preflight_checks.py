@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from etcd_component.advice.message import Message
 from etcd_component.agent.decide.claiming import MachineUse
 from etcd_component.agent.member.data import data_owner
 from etcd_component.agent.preflight import (
@@ -32,7 +33,7 @@ from etcd_component.agent.system import host, privileges, tcp
 from etcd_component.agent.system.host import Mount
 from etcd_component.model.settings import Settings
 from etcd_component.shared.machine import paths
-from etcd_component.shared.machine.finding import MachineFinding, MachineWarning
+from etcd_component.shared.machine.finding import MachineFinding
 from tests.unit.agent.claims import CLAIM, OPTIONS, subject
 from tests.unit.helpers.codes import Code
 
@@ -40,9 +41,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
 
-def problems(findings: Iterable[MachineFinding | MachineWarning]) -> list[str]:
+def problems(findings: Iterable[MachineFinding | Message]) -> list[str]:
     return [
-        finding.problem if isinstance(finding, MachineFinding) else f"({finding.text})"
+        finding.problem if isinstance(finding, MachineFinding) else f"({finding})"
         for finding in findings
     ]
 
@@ -393,9 +394,7 @@ def test_data_directory_in_memory_is_refused_before_join(
     monkeypatch.setattr(host, "file_system_type", lambda _: file_system)
     result = list(disk.persistence(subject()))
     assert len(result) == (file_system in {"tmpfs", "ramfs"})
-    assert all(
-        isinstance(finding, MachineWarning if has_joined else MachineFinding) for finding in result
-    )
+    assert all(isinstance(finding, Message if has_joined else MachineFinding) for finding in result)
 
 
 @pytest.mark.parametrize(

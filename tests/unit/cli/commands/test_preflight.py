@@ -312,7 +312,7 @@ def test_a_cloud_image_names_the_user_to_log_in_with(stack, monkeypatch, capsys)
 def test_a_node_that_takes_no_upload_has_not_passed(stack, capsys):
     stack.answer("10.0.0.1", json.dumps({"home": "it is full", "cure": "free space", "sftp": ""}))
     assert preflight.run("prod") == 1
-    assert "because it is full. Fix: free space; or log in as" in capsys.readouterr().out
+    assert "because it is full; free space; or log in as" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(

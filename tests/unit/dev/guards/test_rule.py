@@ -62,7 +62,7 @@ def parsed(body, returns="None", find=rule.find):
         ("if x: x = ask()\nreturn may(x)", "Verdict", ["evidence if x", "objection may(x)"]),
         ("return x.a or x.b", "MachineFinding | None", ["objection x.a", "objection x.b"]),
         (
-            "yield MachineWarning()\nif x: yield MachineFinding()",
+            "yield Message()\nif x: yield MachineFinding()",
             "Iterator[MachineFinding]",
             ["objection yield MachineFinding if x"],
         ),

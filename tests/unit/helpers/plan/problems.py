@@ -1,4 +1,4 @@
-"""Helpers that find the coded parts of a `PlanProblem`, also in the manual steps of its remedy."""
+"""Helpers that find the coded parts of a `Message`, also in the manual steps of its remedy."""
 
 from etcd_component.advice.codes import coded_parts
 from etcd_component.advice.remedy import Manual, steps

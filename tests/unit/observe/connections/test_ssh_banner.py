@@ -93,7 +93,7 @@ def test_a_silent_port_is_reported_with_its_instance_and_a_fix(serve: Serve) -> 
     (problem,) = refusals(plan_for([healthy, silent]))
     assert problem.startswith(f"etcd-2 at 127.0.0.1:{silent} accepts connections but shows no SSH")
     assert "the machine or only its sshd hangs" in problem
-    assert "Restart its sshd" in problem
+    assert "restart its sshd" in problem
     assert "set `etcd_lost: true`" in problem
 
 

@@ -84,7 +84,7 @@ def test_openssh_needs_only_roots_home(monkeypatch):
     monkeypatch.setattr(client, "run_session", lambda *_: client.SshSession(0, seen, "", "Ahoy"))
     login = Login("node", 0, "", transport=Transport.OPENSSH)
     (problem,) = connections.upload_problems(uploads.try_upload(uploads.Upload(login, 1)))
-    assert str(problem).endswith("/root is full. Fix: give root a home on a local disk")
+    assert str(problem).endswith("/root is full; give root a home on a local disk")
 
 
 @pytest.mark.parametrize(("uid", "fault"), [("0", "it is closed"), ("65534", "")])

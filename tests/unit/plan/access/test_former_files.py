@@ -77,7 +77,7 @@ def test_the_update_that_removes_the_last_endpoint_warns():
         " 10.10.10.11:2379, and this update removes the last of them. A program cannot start with"
         " those files, even if it goes on running"
     )
-    assert (warning.is_warning, warning.rank) == (True, Rank.URGENT)
+    assert (warning.is_refusal, warning.rank) == (False, Rank.URGENT)
     stranded = after((1, 2), (2, 3), (3, 4))
     assert "`etcd-cluster client-replaced prod tool`" in notes(stranded)["copy-stranded"]
     assert [each.rank for each in warnings(stranded, members(3, 4))] == [Rank.MINOR]

@@ -52,7 +52,7 @@ def model(vars_):
 def verdicts(plan):
     checked = run_stages(plan, CheckStage.EDIT)
     return [
-        "warned" if each.is_warning else "refused"
+        "refused" if each.is_refusal else "warned"
         for each in (*checked.refusals, *checked.warnings)
         if each.code == "secret-unfilled"
     ]
@@ -63,7 +63,7 @@ def test_a_new_one_is_refused_once_and_not_shown(place):
     configuration = load(PLACES[place])
     (refusal,) = refused(NEW, *configuration.clusters)
     assert refusal == Code("secret-unfilled")
-    assert str(refusal.as_error()) == (
+    assert str(refusal) == (
         f"cluster etcd: {place} is a reference or a placeholder that nothing fills in, so its text"
         " would be the secret; set the real value as a secret"
     )

@@ -106,7 +106,7 @@ def with_third_member(**settings):
 @pytest.mark.parametrize("is_preview", [False, True])
 def test_the_removal_of_the_last_reached_voter_is_refused_before_any_step(world, is_preview):
     (refusal,) = review(of_members(1, 2), is_preview=is_preview)
-    assert not refusal.is_warning
+    assert refusal.is_refusal
     assert str(refusal) == (
         "cluster etcd: the removal of etcd-3 could cut Patroni off from etcd, because the primary"
         f" of main on {PRIMARY} reaches only etcd-3, and not etcd-1 and etcd-2 ({TIMEOUT}); first"
@@ -118,7 +118,7 @@ def test_the_removal_of_the_last_reached_voter_is_refused_before_any_step(world,
 
 def test_a_replacement_is_not_refused_before_its_join(world):
     (warning,) = review(of_members(1, 2, 4))
-    assert (warning.code, warning.is_warning) == (LATE, True)
+    assert (warning.code, warning.is_refusal) == (LATE, False)
     assert "unless Patroni can reach etcd-4 by then" in str(warning)
     assert not review(of_members(1, 2, 4), is_preview=False)
 
@@ -153,8 +153,8 @@ def refusal_unless_restart(name):
 @each_edit
 def test_a_primary_needs_another_voter_throughout(world, name):
     assert judged(name) == refusal_of(name)
-    assert not judged(name)[0].is_warning
-    assert judged(name, accept_demotion=("main",))[0].is_warning
+    assert judged(name)[0].is_refusal
+    assert not judged(name, accept_demotion=("main",))[0].is_refusal
     world.closed[PRIMARY] = {1}
     assert not judged(name)
 
@@ -283,7 +283,7 @@ def test_a_half_done_restart_holds_up_no_repair(world):
     world.down, world.closed[PRIMARY] = {"etcd-3"}, {2}
     stack = half_done(edit(last={"repair": 1}, **RESTART))
     (warning,) = review(stack)
-    assert (warning.code, warning.is_warning) == (DEFERS, True)
+    assert (warning.code, warning.is_refusal) == (DEFERS, False)
     deferral = correct_logins(observe(stack, is_preview=False)).clusters[0].deferral
     assert (deferral.serving, deferral.problem) == ({"etcd-1", "etcd-2"}, Code(DEFERS))
     assert review(stack, saved_plan=True) == [Code(REFUSED)]
@@ -309,7 +309,7 @@ def test_a_server_that_cannot_probe_blocks_while_its_member_has_a_key(world, nam
     is_harmless = (name, address) == ("restart", REPLICA)
     assert judged(name) == ([] if is_harmless else [Code(REFUSED)])
     assert is_harmless or f"{address} could not be asked" in str(*judged(name))
-    assert all(each.is_warning for each in judged(name, accept_demotion=("main",)))
+    assert all(not each.is_refusal for each in judged(name, accept_demotion=("main",)))
     world.expired, world.leader = {address}, ""
     assert not judged(name)
 
@@ -319,13 +319,13 @@ def test_a_real_proxy_causes_only_a_warning(world, name):
     world.start_behind_proxy()
     found = judged(name)
     assert found == ([] if name == "restart" else [Code(UNCHECKED)])
-    assert all(each.is_warning and "connects through a proxy" in str(each) for each in found)
+    assert all(not each.is_refusal and "connects through a proxy" in str(each) for each in found)
 
 
 def test_a_server_outside_hosts_causes_only_a_warning(world):
     client = replace(CLIENT, delivery=Delivery(MAIN.delivery.servers[1:]))
     (warning,) = judged("removal", clients=(client,))
-    assert (warning.code, warning.is_warning) == (UNCHECKED, True)
+    assert (warning.code, warning.is_refusal) == (UNCHECKED, False)
 
 
 @pytest.mark.parametrize(("staying", "is_refused"), [((4,), True), ((3, 4), False)])
@@ -349,7 +349,7 @@ def test_a_voter_with_a_new_address_does_not_cover_a_restart_under_use_proxies(w
 def test_use_proxies_with_unknown_endpoints_is_refused(world, name):
     world.start_with_use_proxies(1, 2, 3, is_assumed=True)
     (refusal, *_) = judged(name)
-    assert (refusal.code, refusal.is_warning) == (REFUSED, False)
+    assert (refusal.code, refusal.is_refusal) == (REFUSED, True)
     assert "its files have changed since; first delete any `use_proxies`" in str(refusal)
 
 

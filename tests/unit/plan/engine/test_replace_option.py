@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
-from etcd_component.model.errors import InvalidInventory
+from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.plan.engine import replace_option
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.helpers.codes import Code
@@ -132,7 +132,7 @@ def test_the_urn_of_a_tainted_key_is_not_taken_for_a_secret() -> None:
         in_run(stack_plan_of(state(resource(urn, taint=True))), replaced=[])
     )
     assert f"run `pulumi state untaint '{urn}'`" in str(
-        InvalidInventory(each.as_error() for each in errors)
+        InvalidInventory(ConfigurationError(e.place, e.text, e.remedy) for e in errors)
     )
 
 

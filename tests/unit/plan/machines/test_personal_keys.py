@@ -55,7 +55,7 @@ def test_the_key_of_three_members_is_refused_once_with_three_ways_out():
     assert refusal == REFUSAL
     assert str(refusal) == (
         f"SSH login: your private SSH key {FILE} would go into the state, although the stack file"
-        f' does not name it. Fix: run `ssh-add {FILE}`, after `eval "$(ssh-agent)"` if no agent'
+        f' does not name it; run `ssh-add {FILE}`, after `eval "$(ssh-agent)"` if no agent'
         " runs; or use etcd:sshTransport: openssh, with `etcd-cluster switch-transport` if the"
         " stack has had an update; or, to share the key with everyone who can decrypt the state,"
         " set etcd:sshPrivateKeyFile to it"
@@ -143,5 +143,5 @@ def test_relogin_stores_no_unnamed_key(capsys):
 def test_the_words_for_a_key_that_a_recovery_stores():
     _, (warning,) = checked(stack_plan_of(after(3), as_logged_in(repairing(), **MINE)))
     stores = f"this recovery stores your private SSH key {FILE} in the state"
-    assert str(warning).startswith(f"{stores}. To keep it out, run `ssh-add {FILE}`")
+    assert str(warning).startswith(f"{stores}; to keep it out, run `ssh-add {FILE}`")
     assert warning.afterwards == f"{stores}, so replace that key on the machines"

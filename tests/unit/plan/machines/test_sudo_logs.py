@@ -90,7 +90,7 @@ def test_the_words_for_new_machines_that_record(site):
     (refusal,) = site.review(stack_plan_of(NEW, cluster(3)), FIRST, SECOND).refusals
     assert str(refusal) == (
         f"etcd-1 ({FIRST}), etcd-2 ({SECOND}): sudo records the input of admin, and would write"
-        f" passwords and keys to its log. Fix: as root on {FIRST}, run `visudo` and add the line"
+        f" passwords and keys to its log; as root on {FIRST}, run `visudo` and add the line"
         f" `Defaults:admin !log_input, !log_output` at the very end (likewise on {SECOND})"
     )
 

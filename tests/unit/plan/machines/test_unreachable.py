@@ -49,7 +49,7 @@ def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
     assert warning.text == (
         "this update leaves out etcd-2, because a higher etcd_quota or the removal of a client must"
         " not wait for a machine without a working login or disk; `etcd-cluster status` shows the"
-        " cause"
+        " cause."
     )
 
 

@@ -37,7 +37,7 @@ def test_a_deletion_that_was_not_judged_is_warned_of(reading, reason):
     stack = stack_plan_of(after_update_to(used()))
     seen = {"etcd": PatroniView(ScopesReading(**reading))}
     (problem,) = demotions.refuse_deletion_in_use(having_seen(stack, patroni=seen))
-    assert problem.is_warning
+    assert not problem.is_refusal
     assert problem == Code("deletion-may-demote-primary")
     assert problem.text.endswith(reason)
 

@@ -68,7 +68,7 @@ def test_a_worker_that_already_has_a_narrow_client_stays_guarded():
     (warning,) = (each for each in found if each == Code("login-may-end", users="worker"))
     assert warning.text == (
         "Patroni demotes its primary in scope main/1 if it logs in as worker, because user worker"
-        " is removed"
+        " is removed."
     )
 
 

@@ -67,8 +67,8 @@ def test_the_words_of_a_wait_and_of_a_recovery_without_one():
         " primary"
     )
     (wait,), (cure,) = announced(WITHOUT_FIRST), announced(with_first(THREE, lost=True))
-    assert wait.text == f"the removal of etcd-1 waits 300 s, because {reason}"
-    assert cure.text == f"{reason}. A recovery comes first, so the update does not wait for that"
+    assert wait.text == f"the removal of etcd-1 waits 300 s, because {reason}."
+    assert cure.text == f"{reason}. A recovery comes first, so the update does not wait for that."
     assert (wait.rank, cure.rank) == (Rank.WARNING, Rank.URGENT)
 
 

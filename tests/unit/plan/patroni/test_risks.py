@@ -231,7 +231,7 @@ def test_a_message_has_the_remedy(name, words):
 )
 def test_a_message_has_the_reason(name, words):
     (found,) = problems(planned(*EDITS[name][1:]))
-    assert found.text == f"Patroni demotes its primary in scope main{words}"
+    assert found.text.removesuffix(".") == f"Patroni demotes its primary in scope main{words}"
 
 
 def test_the_check_names_the_ca_as_openssl_does():

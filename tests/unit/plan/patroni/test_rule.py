@@ -247,7 +247,7 @@ def test_a_preview_that_reads_no_keys_refuses_nothing():
 def test_a_cluster_that_may_serve_patroni_unseen_is_not_deleted(model, seen, is_refused):
     stack = having_seen(stack_plan_of(after_update_to(model)), patroni={"etcd": seen})
     (problem,) = demotions.refuse_deletion_in_use(stack)
-    assert problem.is_warning != is_refused
+    assert problem.is_refusal == is_refused
 
 
 @pytest.mark.parametrize(

@@ -30,7 +30,7 @@ REFUSED, WARNED = ["refused"], ["warned"]
 def verdicts(plan):
     checked = run_stages(plan, CheckStage.EDIT)
     return [
-        "warned" if each.is_warning else "refused"
+        "refused" if each.is_refusal else "warned"
         for each in (*checked.refusals, *checked.warnings)
         if each.code == "backups-unencrypted"
     ]

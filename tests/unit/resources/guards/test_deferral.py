@@ -5,8 +5,8 @@ from dataclasses import replace
 import pulumi
 import pytest
 
+from etcd_component.advice.message import Message
 from etcd_component.plan.delivery.types import Deferral
-from etcd_component.plan.problem import PlanProblem
 from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.resources.engine import run
 from etcd_component.resources.review.result import ReviewedClusters, ReviewResult
@@ -20,7 +20,7 @@ def deferred(model, serving, leaving=(), **options):
     """Return the Commands that an update of five members registers before it fails."""
     before, recording = parse(exported(cluster(5))), Recording()
     deferral = Deferral(
-        frozenset(serving), leaving, PlanProblem("cluster etcd", "Patroni is unsafe")
+        frozenset(serving), leaving, Message.refusal("cluster etcd", "Patroni is unsafe")
     )
     plan = replace(*stack_plan_of(before, model).clusters, deferral=deferral)
     with pytest.raises(pulumi.RunError, match="Patroni is unsafe"):

@@ -94,7 +94,7 @@ def test_the_words_name_the_command_and_the_way_back():
     assert str(check_component(previous, BUILTIN, "prod")) == (
         "cluster etcd: its steps in the state use the SSH transport openssh, but it now has"
         " builtin. Pulumi would delete those steps, and so uninstall the machines. Nothing was"
-        " changed. Fix: to switch, run `etcd-cluster switch-transport prod`, and then `pulumi up`;"
+        " changed; to switch, run `etcd-cluster switch-transport prod`, and then `pulumi up`;"
         " if you did not mean to switch, set etcd:sshTransport: openssh again"
     )
     problem = check_component(previous, replace(BUILTIN, terms=Terms.ARGUMENTS), "prod")
