@@ -53,7 +53,7 @@ class ClusterInputs(Inputs):
         assumed = await run_in_thread(load)
         transport_guard.require_recorded(self._run.previous, assumed.clusters[0])
         configuration = await machines.add_resource_ids(assumed, self, self._node_paths())
-        review = await run_in_thread(UpdateReview(configuration, words=self.words).perform)
+        review = await run_in_thread(UpdateReview(configuration, words=self.word_message).perform)
         self._configuration = review.configuration
         if any(map(is_left_open, assumed.unknown)):
             # Pulumi would show an assumed value as certain. So load the model again with

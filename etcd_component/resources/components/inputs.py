@@ -157,7 +157,7 @@ class Inputs:
 
         return change_in_both(masked, text)
 
-    def words(self, text: str) -> str:
+    def word_message(self, text: str) -> str:
         """Word a message of the review. It must not show a secret that is about to be refused."""
         return render_for_arguments(self.without_secrets(text) if self.exposed else text)
 

@@ -148,7 +148,7 @@ class Monitor(pulumi.ComponentResource):
         # after those resources, so wait for it before connecting.
         await self.urn.future()
         review = await inputs.run_in_thread(
-            UpdateReview(configuration, words=arguments.words).perform
+            UpdateReview(configuration, words=arguments.word_message).perform
         )
         review.summarise_monitor([cluster.model for cluster in clusters])
         model = cast("Model", review.configuration.monitor)
