@@ -17,8 +17,8 @@ SHELL_COMMANDS = {
     "observe/connections/refused_logins.py",
     "observe/connections/switched_logins.py",
     "observe/nodes/clocks.py",
+    "remote_agent/journal.py",
     "remote_agent/sudo_probe.py",
-    "status/collect/journal.py",
     "status/collect/nodes.py",
 }
 """Modules that run tools of the system, such as `id` and `date`."""

@@ -18,6 +18,7 @@ from etcd_component.command_lines import message_protocol
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import Login
 from etcd_component.remote_agent import transcript
+from etcd_component.remote_agent.journal import Follower
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, rerun_triggers, run
 from etcd_component.resources.engine.registered_steps import RegisteredSteps
@@ -27,7 +28,6 @@ from etcd_component.resources.messages import display
 from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.errors import InspectionError, WorkstationError
-from etcd_component.status.collect.journal import Follower
 
 
 @dataclass(slots=True)

@@ -12,6 +12,7 @@ import asyncio
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -26,9 +27,10 @@ from etcd_component.resources.messages import display
 from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.shared.io import crashes
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.patroni.renewal import find_renewed_members
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.ssh.errors import WorkstationError
-from etcd_component.status.collect import renewals, scopes
+from etcd_component.status.collect import scopes
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.output.primaries import (
     advise_on_new_voters,
@@ -38,6 +40,11 @@ from etcd_component.status.output.primaries import (
     describe_unproven,
     find_lost_primaries,
 )
+
+_PAUSE, _MOST_SECONDS = 1.0, 100.0
+_MOST_RETRY_SECONDS = 30
+_ELECTION_SECONDS = 5.0
+"""How long a failed reading is retried. A member may just have left and caused an election."""
 
 
 class _Outcome(NamedTuple):
@@ -148,9 +155,7 @@ def _read_again(
         with scopes.ScopeReader(cluster, {}) as reader:
             read = partial(reader.read, [each.prefix for each in before.scopes])
             after, stopped = (
-                renewals.wait_for_leaders(read, before)
-                if waits
-                else (renewals.read_confirmed(read), None)
+                wait_for_leaders(read, before) if waits else (_read_confirmed(read), None)
             )
             # Without a quorum, even the login fails.
             if after.error and scopes.lack_quorum(reader.query_voters()[0]):
@@ -160,3 +165,56 @@ def _read_again(
         return ScopesReading(error=str(error)), set()
     except Exception as error:  # noqa: BLE001 - a crash here must not fail a finished update
         return ScopesReading(error=crashes.describe(error)), set()
+
+
+def wait_for_leaders(
+    read: Callable[[], ScopesReading], before: ScopesReading
+) -> tuple[ScopesReading, set[str]]:
+    """Poll the scopes until each leader has renewed its key, or the time is up.
+
+    Return the last reading, and the prefixes of the scopes whose leader was not seen to renew. Call
+    this after the last change. A leader that has disappeared is waited for too, because it may come
+    back. The presence of a key proves nothing: that of a cut-off Patroni remains for `ttl` seconds.
+    """
+    first = base = last = _read_confirmed(read)
+    used = {each.prefix for each in before.scopes if each.servers}
+    waiting = {
+        each.prefix: _patience(each, each.leading)
+        for each in (*before.scopes, *first.scopes)
+        if each.leading and each.prefix in used
+    }
+    while waiting and not (last.error or last.is_stale):
+        if last.began - base.ended > max(waiting.values()):
+            break
+        if last.began - first.ended > _MOST_SECONDS:
+            return replace(last, error=f"no renewal was seen within {_MOST_SECONDS:g} s"), set()
+        time.sleep(_PAUSE)
+        last = _read_confirmed(read)
+        for scope in last.scopes:
+            if scope.prefix in waiting and scope.leader in find_renewed_members(
+                base, last, scope.prefix
+            ):
+                del waiting[scope.prefix]
+        if last.term != base.term:
+            base = last
+    return last, {*waiting}
+
+
+def _patience(scope: Scope, leader: Server) -> int:
+    """Return the seconds after which a leader that has not renewed its key counts as cut off.
+
+    A request to a member that has just stopped may delay a cycle by up to `retry_timeout`, and
+    Patroni keeps its primary meanwhile.
+    """
+    return scope.renewal_seconds(leader) + min(scope.retry_timeout, _MOST_RETRY_SECONDS)
+
+
+def _read_confirmed(read: Callable[[], ScopesReading]) -> ScopesReading:
+    """Call `read` until a quorum confirms the reading, and return that reading.
+
+    After `_ELECTION_SECONDS`, the last failed or stale reading is returned.
+    """
+    end = time.monotonic() + _ELECTION_SECONDS
+    while ((reading := read()).error or reading.is_stale) and time.monotonic() < end:
+        time.sleep(_PAUSE)
+    return reading

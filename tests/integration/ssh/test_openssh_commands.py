@@ -16,6 +16,7 @@ from etcd_component.etcd_api.errors import Unreachable
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import AUTHORITY
 from etcd_component.observe.connections import logins
+from etcd_component.remote_agent import journal
 from etcd_component.resources.engine.open_connections import OpenConnections
 from etcd_component.ssh import client, exchange, launcher
 from etcd_component.ssh.connections import forwarding, sharing
@@ -24,7 +25,7 @@ from etcd_component.ssh.diagnosis.failures import Kind, kind_of
 from etcd_component.ssh.errors import InspectionError, NoLoginError
 from etcd_component.ssh.settings import route
 from etcd_component.state.clusters import DeployedMonitor
-from etcd_component.status.collect import journal, nodes, relay
+from etcd_component.status.collect import nodes, relay
 from tests.integration.ssh.openssh import configure, folder, login, public, server, step
 from tests.support.running.waiting import NEVER
 from tests.support.servers.ports import closed_port, free_port
@@ -298,7 +299,7 @@ def test_the_dashboards_explain_a_failed_login(configure, login, configuration, 
 
 def test_a_follower_ends_with_its_input(configure, login, tmp_path, monkeypatch):
     monkeypatch.setattr(journal, "_SCRIPT", f"echo {journal._READY}; cat; echo last")
-    monkeypatch.setattr(nodes, "SECONDS", NEVER)
+    monkeypatch.setattr(journal, "_SECONDS", NEVER)
     lines = []
     journal.Follower(replace(login, sudo=True), tmp_path, lines.append).close()
     assert lines == ["last"]

@@ -13,11 +13,12 @@ from etcd_component.cli.commands import destroy, preflight
 from etcd_component.cli.prompts import askpass
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.connections import logins, switched_logins
+from etcd_component.remote_agent import journal
 from etcd_component.shared.protocol.delivery import LOOK
 from etcd_component.ssh import client
 from etcd_component.ssh.sudo import sudo_password, sudoers
 from etcd_component.state.editing import Uninstall
-from etcd_component.status.collect import journal, visit
+from etcd_component.status.collect import visit
 from tests.integration.sudo.fake_site import PASSWORD, RIGHT, WRONG, login, site, step
 from tests.unit.helpers.codes import Code
 

@@ -64,7 +64,7 @@ def waits(world, monkeypatch):
         monkeypatch.setattr(primaries.scopes, "ScopeReader", lambda *_: nullcontext(reader))
         reader = SimpleNamespace(read=lambda _: world.read())
         awaited = Mock(return_value=(reading.result(), set()))
-        monkeypatch.setattr(primaries.renewals, "wait_for_leaders", awaited)
+        monkeypatch.setattr(primaries, "wait_for_leaders", awaited)
 
         def program():
             patroni = PatroniBaseline(reading, required_wait=lambda _: None)
@@ -132,7 +132,7 @@ def test_an_open_rotation_waits_only_if_it_advances(world, waits, is_blocked):
 
 
 def test_an_election_during_the_only_reading_is_no_outage(world, waits, monkeypatch):
-    monkeypatch.setattr(primaries.renewals, "_PAUSE", 0)
+    monkeypatch.setattr(primaries, "_PAUSE", 0)
     world.read.side_effect = [replace(World().read(), is_stale=True), World().read()]
     assert not waits()
     assert world.read.call_count == 2
@@ -274,6 +274,6 @@ def test_an_update_that_leaves_no_quorum_for_a_login_has_lost_the_primary(monkey
         query_voters=lambda: ({"etcd-1": voter}, set()),
     )
     monkeypatch.setattr(primaries.scopes, "ScopeReader", lambda *_: nullcontext(reader))
-    monkeypatch.setattr(primaries.renewals, "_ELECTION_SECONDS", 0)
+    monkeypatch.setattr(primaries, "_ELECTION_SECONDS", 0)
     after = primaries._read_again(led_by("a"), None, waits=True)
     assert primaries.find_lost_primaries(led_by("a"), *after, ()) == lost

@@ -6,9 +6,9 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.model import Client, Permission, Restore
+from etcd_component.resources.messages import primaries
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.status.collect import renewals
 from etcd_component.status.output.primaries import (
     advise_on_new_voters,
     compare_primaries,
@@ -228,14 +228,14 @@ def test_it_waits_for_a_renewal_after_the_last_change(
 ):
     slept = []
     clock = SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept))
-    monkeypatch.setattr(renewals, "time", clock)
+    monkeypatch.setattr(primaries, "time", clock)
 
     def read():
         now = sum(slept)
         reading = ScopesReading((scope(lease_age=age(now)),), began=now, ended=now)
         return replace(reading, term=2 + (now >= election))
 
-    _, stopped = renewals.wait_for_leaders(read, ScopesReading((scope(leader_before),)))
+    _, stopped = primaries.wait_for_leaders(read, ScopesReading((scope(leader_before),)))
     assert (sum(slept), bool(stopped)) == (seconds, has_stopped)
 
 

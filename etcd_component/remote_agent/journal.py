@@ -16,8 +16,9 @@ from etcd_component.model import Login
 from etcd_component.remote_agent.command_line import command_line, sudo_prefix
 from etcd_component.shared.io.output import JOURNAL_TAG
 from etcd_component.ssh import client
-from etcd_component.status.collect import nodes
 
+_SECONDS: Final = 9
+"""How long the login, and later the last lines, are waited for."""
 _READY: Final = "etcd-journal-follows"
 _READ: Final = f'journalctl -qa -o cat -t {JOURNAL_TAG} --since "@$start" _UID=0'
 _SCRIPT: Final = (
@@ -54,7 +55,7 @@ class Follower:
                 on_error.pop_all()
             self._reader = threading.Thread(target=self._read, args=[take], daemon=True)
             self._reader.start()
-            self._ready.wait(nodes.SECONDS)
+            self._ready.wait(_SECONDS)
 
     def _read(self, take: Callable[[str], None]) -> None:
         with ignoring(OSError), self._socket.makefile("rb") as stream:
@@ -70,5 +71,5 @@ class Follower:
         assert self._ssh.stdin
         with self._socket:
             self._ssh.stdin.close()
-            self._reader.join(nodes.SECONDS)
+            self._reader.join(_SECONDS)
         client.abort(self._ssh)
