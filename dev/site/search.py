@@ -45,7 +45,7 @@ def _entry(entry: ManualEntry) -> dict[str, Any]:
         "page": entry.place.page.path.removesuffix(".md") + ".html",
         "anchor": entry.place.anchor,
         "title": entry.title,
-        "topics": sorted(entry.topics),
+        "topic": entry.place.topic,
         "names": [*map(_passage, entry.names)],
         "body": [*map(_passage, entry.body)],
         "context": [*map(_passage, entry.context)],

@@ -26,8 +26,6 @@ class ManualEntry:
 
     place: ManualPlace
     title: str
-    topics: frozenset[str]
-    """The names, as in `etcd-cluster help NAME`, that lead to the section."""
     names: list[Passage]
     """The section's heading, then the questions in docs/README.md that link to the section.
 
@@ -109,7 +107,6 @@ def _entries(searched: list[Page]) -> Iterator[ManualEntry]:
             yield ManualEntry(
                 place,
                 title=f"{page.title}: {section.title}" if place.anchor else page.title,
-                topics=frozenset([] if place.anchor else [page.topic]),
                 names=[headings[-1], *questions[place.link]],
                 context=headings[:-1] + questions[page.path],
                 links=links[place.link],

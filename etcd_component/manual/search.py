@@ -1,7 +1,8 @@
 """Finds the sections of the manual that are about some words.
 
 The ranking is BM25F (`ManualEntry.frequencies`). A score grows with how much of the question the
-section covers, and with how much of its heading the question covers.
+section covers, and with how much of its heading the question covers. SQLite's FTS5
+and the search of Sphinx find the right section for far fewer questions in an operator's own words.
 
 A browser cannot run Python, so `dev/site/static/ranking.js` takes the same steps, with the index,
 the patterns and the weights of this package. A test of the site compares the results of both.
@@ -105,7 +106,7 @@ class _Question:
 
     def is_topic_of(self, entry: ManualEntry) -> bool:
         """Return whether the question is the section's `help` name, or names its alert."""
-        return self.topic in entry.topics or entry.place.anchor in self.names
+        return self.topic == entry.place.topic or entry.place.anchor in self.names
 
     def is_quoted_in(self, passage: Passage) -> bool:
         """Return whether the passage has the message or the key that the reader pasted."""

@@ -156,7 +156,7 @@ class Question {
 /** Return the sections that answer a question: its topic, those that quote it, and the best. */
 function search(typed) {
   const question = new Question(typed);
-  const isTopic = (entry) => entry.topics.includes(question.topic) || question.names.includes(entry.anchor);
+  const isTopic = (entry) => entry.topic === question.topic || question.names.includes(entry.anchor);
   const scored = MANUAL.entries
     .map((entry, at) => ({ entry, score: rounded(question.score(at, entry)) }))
     .filter(({ entry }, at) => isTopic(entry) || rounded(question.coverage(at)) >= WEIGHTS.least_coverage);
