@@ -1,9 +1,7 @@
 """The arguments of `etcd-cluster`, and their parser. After a change run `make docs`."""
 
 import argparse
-import re
 import shutil
-import textwrap
 from pathlib import Path
 from typing import Any, Final, NoReturn
 
@@ -11,6 +9,7 @@ from etcd_component.cli import installation, project, suggestions, terminal
 from etcd_component.cli.command_table import COMMANDS, GROUPS, PASS_ON, PASSWORD_FLAGS, PROGRAM
 from etcd_component.cli.examples import EXAMPLES
 from etcd_component.command_lines.stack_name import StackName
+from etcd_component.text.line_breaks import wrap
 
 UNREADABLE: Final = 3
 """The exit status for a usage error or an unreadable stack. `status` uses 2 for a lost quorum."""
@@ -191,14 +190,7 @@ _LOADING: Final = (
 def _wrap(text: str, label: str = "") -> str:
     """Wrap a paragraph beside a label, without breaking text in backquotes."""
     width = max(_NARROWEST, min(shutil.get_terminal_size().columns - 1, _WIDEST))
-    return textwrap.fill(
-        re.sub(r"`[^`]*`", lambda code: code[0].replace(" ", "\0"), text),
-        width,
-        initial_indent=label,
-        subsequent_indent=" " * len(label),
-        break_long_words=False,
-        break_on_hyphens=False,
-    ).replace("\0", " ")
+    return "\n".join(wrap(text, width, label=label, indent=len(label)))
 
 
 class _Parser(argparse.ArgumentParser):

@@ -1,7 +1,6 @@
 """Markdown as text for a terminal, with links as topics of `etcd-cluster help`."""
 
 import re
-import textwrap
 from dataclasses import dataclass
 from typing import Final
 
@@ -10,23 +9,15 @@ from markdown_it.tree import SyntaxTreeNode as Node
 
 from etcd_component.manual import pages, topics
 from etcd_component.manual.pages import Page
+from etcd_component.text.line_breaks import wrap
 
-_NO_BREAK: Final = "\N{NO-BREAK SPACE}"
 _GAP: Final = "  "
 
 
 def fill(text: str, width: int, first: str = "", further: str = "") -> str:
     """Wrap at blanks only, so that paths, flags and topics can be copied."""
-    wrapper = textwrap.TextWrapper(
-        width, first, further, break_long_words=False, break_on_hyphens=False
-    )
     room = width - len(further) - len("().,")
-    text = re.sub(
-        r"`[^`]*`|\[help \S+\]",
-        lambda span: span[0].replace(" ", _NO_BREAK) if len(span[0]) <= room else span[0],
-        text,
-    )
-    return wrapper.fill(text).replace(_NO_BREAK, " ")
+    return "\n".join(wrap(text, width, label=first, indent=len(further), longest=room))
 
 
 def render(markdown: str, page: Page, width: int) -> str:

@@ -4,13 +4,13 @@ import getpass
 import os
 import re
 import sys
-import textwrap
 from pathlib import Path
 
 from etcd_component.cli import terminal
 from etcd_component.debug_log import children
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
+from etcd_component.text.line_breaks import wrap
 
 _LAUNCHER = re.compile(
     r"(\S*/)?(uvx?|sudo|doas|time|timeout|mise|pixi) .*"
@@ -74,7 +74,7 @@ def _parent_and_command(process: int) -> tuple[int, str]:
 
 def explain(paragraph: str, *commands: str) -> None:
     """Print a paragraph after an empty line, and below it lines that must not be wrapped."""
-    lines = textwrap.wrap(paragraph, 79, break_long_words=False, break_on_hyphens=False)
+    lines = wrap(paragraph, 79)
     terminal.show("", *lines, *(f"  {command}" for command in commands))
 
 

@@ -1,6 +1,5 @@
 """Rendering of reports as text and as JSON. Neither format contains a secret."""
 
-import textwrap
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import asdict
 from datetime import UTC, datetime
@@ -23,6 +22,7 @@ from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.output.repeats import steps_without_repeats, without_repeats
 from etcd_component.status.results import ExitStatus, PostgresReport, Report, Row, StatusFinding
 from etcd_component.status.triage import fix
+from etcd_component.text.line_breaks import wrap
 from etcd_component.text.words import join_words
 
 _COLUMNS = (
@@ -98,12 +98,12 @@ def _backup_lines(report: Report, width: int) -> Iterator[str]:
         line = " ".join(parts)
         yield from [line] if len(line) <= width else [parts[0], f"  {parts[1]}"]
     if report.backups and unseen:
-        yield from textwrap.wrap(f"backups of {', '.join(unseen)}: unknown", width)
+        yield from wrap(f"backups of {', '.join(unseen)}: unknown", width)
 
 
 def _cluster_lines(report: Report, layout: TextLayout, table_width: int) -> Iterator[str]:
     yield f"{report.cluster.name}: {layout.words(verdict(report))}"
-    yield from textwrap.wrap(_summary(report), layout.width, subsequent_indent="  ")
+    yield from wrap(_summary(report), layout.width, indent=2)
     yield from zones.lines(report)
     yield from _backup_lines(report, layout.width)
     if newest := defrag.last_defragmented(report.rows):
