@@ -19,7 +19,7 @@ from etcd_component.ssh import LoginError
 from etcd_component.ssh.errors import USE_OPENSSH
 from etcd_component.ssh.sudo import sudo_password
 from etcd_component.ssh.workstation import paths
-from etcd_component.text.input_text import decode
+from etcd_component.text.input_text import UndecodableError, decode
 
 
 def machines(
@@ -92,6 +92,8 @@ def root_password(file: Path | None, *, ask: bool) -> str | None:
     flag = "--root-password-file" if file else "--ask-root-password"
     try:
         text = decode(file.read_bytes()) if file else getpass.getpass("Password of root: ")
+    except UndecodableError as error:
+        raise ReportedError(f"{flag}: {error}; {error.fix}") from None
     except (OSError, UnicodeDecodeError, EOFError):
         # Do not print the file's name: the user may have passed the password itself.
         raise ReportedError(f"{flag}: the password cannot be read") from None

@@ -32,7 +32,7 @@ from etcd_component.ssh.credentials.keys import SET_KEY_FROM_FILE
 from etcd_component.ssh.settings import openssh_logins
 from etcd_component.ssh.workstation import paths
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
-from etcd_component.text.input_text import ascii_lines
+from etcd_component.text.input_text import UndecodableError, decode
 from etcd_component.text.suggestions import hint
 
 NAMESPACE: Final = "etcd"
@@ -643,7 +643,10 @@ def _add_checksums_from_file(
         problem = f"{file} is larger than {MAX_CHECKSUMS_BYTES // 1024**2} MiB"
         raise InvalidValue(problem, "use the SHA256SUMS file of a release, not its archive")
     faults: list[str] = []
-    checksums = releases.with_sums(known, ascii_lines(content), faults.append)
+    try:
+        checksums = releases.with_sums(known, decode(content), faults.append)
+    except UndecodableError as error:
+        raise InvalidValue(f"{file}, line {error.line}: {error}", error.fix) from None
     for fault in faults[:_MAX_FAULTS]:
         diagnostics.warn(f"{file}, {fault}")
     return checksums

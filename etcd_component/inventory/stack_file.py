@@ -26,7 +26,7 @@ from etcd_component.inventory.stack_config import (
     GetSetting,
 )
 from etcd_component.inventory.values import Foreign
-from etcd_component.text.input_text import decode
+from etcd_component.text.input_text import UndecodableError, decode
 
 _TEXTS: Final = SECRET_SETTINGS | {"sshUser"}
 """The settings that are always text, so that even `+5` and `True` must stay as written.
@@ -157,7 +157,7 @@ def _document(file: Path) -> Mapping[str, yaml.Node]:
         # Skip a pipe: Pulumi has already drained it, and opening it may block.
         text = decode(file.read_bytes()) if file.is_file() else ""
         return _children(yaml_nodes.compose(text))
-    except (OSError, UnicodeDecodeError, yaml.YAMLError, yaml_nodes.Unreadable):
+    except (OSError, UndecodableError, yaml.YAMLError, yaml_nodes.Unreadable):
         log_ignored()
         return {}
 

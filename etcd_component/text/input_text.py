@@ -4,36 +4,35 @@ import codecs
 import re
 from typing import Final
 
-_MARKS: Final = (
-    # UTF-32 comes first, because its little-endian mark begins with that of UTF-16.
-    (codecs.BOM_UTF32_LE, "utf-32"),
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
 _INVISIBLE: Final = "\ufeff\u200b\u200e\u200f\u2060"
 """The byte order mark, and characters without width that web pages and chats add."""
 
 
+class UndecodableError(ValueError):
+    """A file that is not text in a supported encoding. The message has none of its content."""
+
+    fix = "save it as UTF-8"
+
+    def __init__(self, before: bytes) -> None:
+        """Keep the number of the line that fails, given the content before the failure."""
+        super().__init__("it is not UTF-8 text, nor UTF-16 with a byte order mark")
+        self.line = before.count(b"\n") + 1
+
+
 def decode(content: bytes, errors: str = "strict") -> str:
-    """Decode a file in UTF-8, UTF-16 or UTF-32, and normalise it with `unix_lines`.
+    """Decode a file as UTF-8, or as UTF-16 if its byte order mark says so; see `unix_lines`.
 
-    `errors` is as for `bytes.decode`. Raises UnicodeDecodeError.
+    `errors` is as for `bytes.decode`. Raises UndecodableError.
     """
-    encoding = next((name for mark, name in _MARKS if content.startswith(mark)), "utf-8")
-    if re.match(rb"[^\0]\0[^\0]\0", content):
-        encoding = "utf-16-le"
-    elif re.match(rb"\0[^\0]\0[^\0]", content):
-        encoding = "utf-16-be"
-    return unix_lines(content.decode(encoding, errors))
-
-
-def ascii_lines(content: bytes) -> str:
-    """Return the ASCII characters of a file whose lines may have different encodings.
-
-    PowerShell's `>>` appends UTF-16 to any file, and `cat` leaves byte order marks in the middle.
-    """
-    return unix_lines(content.replace(b"\0", b"").decode("ascii", "ignore"))
+    is_utf_16 = content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    try:
+        text = content.decode("utf-16" if is_utf_16 else "utf-8", errors)
+    except UnicodeDecodeError as error:
+        raise UndecodableError(content[: error.start]) from None
+    # UTF-32, and UTF-16 without its mark, decode without an error, but with NULs between letters.
+    if errors == "strict" and "\0" in text:
+        raise UndecodableError(text.partition("\0")[0].encode())
+    return unix_lines(text)
 
 
 def unix_lines(text: str) -> str:

@@ -14,7 +14,7 @@ from etcd_component.model import releases
 from etcd_component.model.errors import InvalidValue, ReportedError
 from etcd_component.shared.io import mirror
 from etcd_component.shared.io.proxy import Proxy
-from etcd_component.text.input_text import ascii_lines
+from etcd_component.text.input_text import UndecodableError, decode
 
 _SECONDS = 30
 _UNCHANGED_FILE = "use the SHA256SUMS file of the release, as it was published"
@@ -60,7 +60,10 @@ def read(origin: str, proxy: str | None = None) -> releases.Checksums:
     if len(content) > MAX_CHECKSUMS_BYTES:
         raise InvalidValue("it is too large for a list of checksums", _UNCHANGED_FILE)
     faults: list[str] = []
-    checksums = releases.with_sums({}, ascii_lines(content), faults.append)
+    try:
+        checksums = releases.with_sums({}, decode(content), faults.append)
+    except UndecodableError as error:
+        raise InvalidValue(str(error), _UNCHANGED_FILE) from None
     if faults:
         raise InvalidValue("it has a line that is damaged or contradicts another", _UNCHANGED_FILE)
     return checksums

@@ -171,7 +171,9 @@ class VarsFolders:
                 " secrets to etcd:secrets"
             )
             return {}
-        if not _may_matter(content):
+        # Look past the NULs of an unsupported encoding, so that `_parse` refuses such a file.
+        letters = content.replace("\0", "")
+        if not _may_matter(letters):
             return {}
         self._bytes += len(content)
         if self._bytes > MAX_FOLDER_BYTES:
@@ -179,7 +181,7 @@ class VarsFolders:
         try:
             body = self._parse(path, content)
         except InvalidInventory as invalid:
-            names = _PARAMETER.findall(content)
+            names = _PARAMETER.findall(letters)
             if self._budget.is_exceeded or not variables.NAMES.isdisjoint(names):
                 raise
             # The invalid file names no `etcd_*` parameter, so it is probably for other programs.
@@ -196,7 +198,7 @@ class VarsFolders:
         return vars_
 
     def _parse(self, path: Path, content: str) -> dict[str, Any]:
-        if "\ufffd" in content:
+        if "\ufffd" in content or "\0" in content:
             yaml_files.read_text(path)
         example = "one `name: value` a line"
         return yaml_files.parse_mapping(path, content, example, self._budget, variables.is_foreign)

@@ -37,9 +37,8 @@ def read_text(path: Path, errors: str = "strict") -> str:
         raise file_error(path, f"it is larger than the limit of {MAX_BYTES // 1024**2} MiB", SPLIT)
     try:
         return input_text.decode(content, errors)
-    except UnicodeDecodeError as error:
-        line = content.count(b"\n", 0, error.start) + 1
-        raise file_error(path, "it is not UTF-8 text", "save it as UTF-8", line) from None
+    except input_text.UndecodableError as error:
+        raise file_error(path, str(error), error.fix, error.line) from None
 
 
 def encrypted_with(content: str) -> str:
@@ -117,10 +116,12 @@ def _syntax_error(path: Path, content: str, error: yaml.YAMLError) -> InvalidInv
     mark = getattr(error, "problem_mark", None)
     problem = getattr(error, "problem", None) or "it cannot be parsed"
     fix = "correct the line"
-    if "'\\t'" in problem or "tab character" in problem:
-        fix = "indent with spaces instead of tabs"
-    elif "but found '<block " in problem or problem == "did not find expected key":
+    if mark and "\t" in content[mark.index - mark.column : mark.index + 1]:
+        fix = "write spaces instead of tabs"
+    elif "but found '<block " in problem:
         problem, fix = "the line is not indented like those before it", "align it with its siblings"
+    elif "but got '?'" in problem:
+        fix = "inside brackets or braces, put a text with `?` in quotes"
     elif "tag handle" in problem:
         problem, fix = "it has an unknown tag", "put a text that begins with ! in quotes"
     elif "mapping values are not allowed" in problem:

@@ -11,10 +11,10 @@ from typing import Any, Final, NamedTuple
 
 import yaml
 
-from etcd_component.debug_log.errors import ignoring
 from etcd_component.inventory.reading import limits
 from etcd_component.inventory.reading.limits import MAX_DEPTH, TEXT_PER_VALUE, Budget
 from etcd_component.inventory.values import Foreign, Uncut, Verbatim
+from etcd_component.shared.values.yaml_tabs import TabsAsSpaces
 
 _YAML: Final = "tag:yaml.org,2002:"
 _QUOTE: Final = "use text as the key; quote a value that begins with {{"
@@ -29,22 +29,6 @@ _WORDS: Final = {
     "<<": _MERGE,
 }
 """The YAML tag of each unquoted word that is not a string."""
-_FOR_LIBYAML: Final = (
-    (re.compile(r"\\u[dD][89a-fA-F]"), r"\\u20"),  # JSON's surrogates
-    (re.compile(r":(?=[],}])"), ": "),  # {a:, b:}
-    (re.compile(r"\n( +)\t"), r"\n\1x"),  # a tab at the start of a block of text
-)
-"""Syntax that only PyYAML's Python parser accepts, with replacements that libyaml accepts.
-
-`_refuse_early` uses libyaml to count a file's keys and values, and no replacement changes that
-count.
-"""
-_FEW_VALUES: Final = 10_000
-_FEW_CHARACTERS: Final = 500_000
-"""How far into a file a syntax error is still left to the Python parser, for its better message.
-
-That parser reads this many characters, or `_FEW_VALUES` values, within a second.
-"""
 
 
 IsForeign = Callable[[Sequence[str]], bool]
@@ -70,36 +54,16 @@ def compose(
     Raises yaml.YAMLError for invalid syntax; Unreadable for invalid anchors and escapes, a second
     document, and where a limit is exceeded.
     """
-    budget = budget or Budget()
-    if yaml.__with_libyaml__:
-        # Try libyaml first, because it is twenty times as fast. It has worse messages and accepts
-        # less, so fall back to the Python parser if it fails.
-        with ignoring(yaml.YAMLError, UnicodeError):
-            return _Composer(budget, is_foreign).document(yaml.CSafeLoader(content))
-    parser = yaml.SafeLoader(content)
-    if yaml.__with_libyaml__:
-        _refuse_early(content, budget, is_foreign)
+    parser = _Parser(content)
     try:
-        return _Composer(budget, is_foreign).document(parser)
+        return _Composer(budget or Budget(), is_foreign).document(parser)
     except (ValueError, OverflowError):
         problem = "an escape is not a valid character"
         raise Unreadable(parser.line + 1, problem, _CHARACTER) from None
 
 
-def _refuse_early(content: str, budget: Budget, is_foreign: IsForeign) -> None:
-    """Raise an exceeded limit, or a syntax error far into the file, by parsing with libyaml.
-
-    The slow Python parser would take a long time to reach either problem.
-    """
-    for pattern, stand_in in _FOR_LIBYAML:
-        content = pattern.sub(stand_in, content)
-    composer = _Composer(budget, is_foreign)
-    try:
-        composer.root(yaml.CSafeLoader(content))
-    except yaml.MarkedYAMLError as error:
-        position = error.problem_mark.index if error.problem_mark else 0
-        if budget.expanded - composer.left.expanded > _FEW_VALUES or position > _FEW_CHARACTERS:
-            raise
+class _Parser(TabsAsSpaces, yaml.SafeLoader):
+    """PyYAML's parser in Python. The faster one, libyaml, is missing from some installations."""
 
 
 class _Anchored(NamedTuple):
@@ -122,20 +86,12 @@ class _Composer:
 
         False inside a variable of another program.
         """
-        self.left = Budget(budget.values, budget.expanded)
+        self._left = Budget(budget.values, budget.expanded)
         self._deepest = 0
         self._anchors: dict[str, _Anchored | None] = {}
         """The anchored nodes by anchor; None while a node is still being composed."""
 
     def document(self, parser: Any) -> yaml.Node | None:
-        root = self.root(parser)
-        self._spend()
-        return root
-
-    def _spend(self) -> None:
-        self._budget.values, self._budget.expanded = self.left.values, self.left.expanded
-
-    def root(self, parser: Any) -> yaml.Node | None:
         events: Any = iter(parser.get_event, None)
         root = None
         for event in events:
@@ -145,7 +101,11 @@ class _Composer:
                     fix = "keep one document, without a second ---"
                     raise Unreadable(_line(event), "the file has a second document", fix)
                 root = root or node
+        self._spend()
         return root
+
+    def _spend(self) -> None:
+        self._budget.values, self._budget.expanded = self._left.values, self._left.expanded
 
     def _node(self, event: Any, events: Iterable[Any], depth: int) -> yaml.Node:
         anchor = event.anchor
@@ -156,9 +116,9 @@ class _Composer:
         if anchor in self._anchors:
             raise Unreadable(_line(event), "duplicate anchor", "give each anchor a unique name")
         self._anchors[anchor] = None
-        left, deepest, self._deepest = self.left.expanded, self._deepest, depth
+        left, deepest, self._deepest = self._left.expanded, self._deepest, depth
         node = self._new_node(event, events, depth)
-        self._anchors[anchor] = _Anchored(node, left - self.left.expanded, self._deepest - depth)
+        self._anchors[anchor] = _Anchored(node, left - self._left.expanded, self._deepest - depth)
         self._deepest = max(deepest, self._deepest)
         return node
 
@@ -203,14 +163,14 @@ class _Composer:
         self._keys.append(key.value if isinstance(key, yaml.ScalarNode) else "")
         if self._is_foreign(self._keys):
             self._is_counted = False
-            self.left.values += 1  # Refund the key, which was already counted.
+            self._left.values += 1  # Refund the key, which was already counted.
         node = self._node(event, events, depth)
         self._is_counted = True
         self._keys.pop()
         return node
 
     def _count(self, event: Any, values: int, depth: int, expanded: int = 0) -> None:
-        left = self.left
+        left = self._left
         left.values -= values if self._is_counted else 0
         left.expanded -= expanded or values
         if left.values < 0:

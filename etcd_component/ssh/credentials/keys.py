@@ -12,7 +12,7 @@ from etcd_component.ssh.credentials import identities, key_format
 from etcd_component.ssh.errors import USE_OPENSSH, LoginError, collect_findings
 from etcd_component.ssh.settings.config import AGENT_VARIABLE, HostConfig
 from etcd_component.ssh.workstation import paths
-from etcd_component.text.input_text import decode, repair_pasted_file, trim
+from etcd_component.text.input_text import UndecodableError, decode, repair_pasted_file, trim
 
 _HARDWARE_IDENTITIES = ("id_ed25519_sk", "id_ecdsa_sk")
 
@@ -209,8 +209,9 @@ def read_key(file: Path, passphrase: str | None, certificates: Iterable[Path] = 
         text = decode(file.read_bytes())
     except FileNotFoundError:
         raise LoginError(f"private key file {file} not found", "correct the path") from None
-    except UnicodeDecodeError:
-        raise LoginError(f"{file} is not a private key", "use a key in OpenSSH format") from None
+    except UndecodableError:
+        fix = "use a key in OpenSSH format, saved as UTF-8"
+        raise LoginError(f"{file} is not a private key", fix) from None
     except OSError as error:
         raise LoginError(
             f"the private key {file} cannot be read ({error.strerror})", "make it readable"

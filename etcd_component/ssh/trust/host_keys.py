@@ -18,7 +18,7 @@ from etcd_component.ssh.diagnosis.equal_failures import quoted
 from etcd_component.ssh.errors import USE_OPENSSH, LoginError
 from etcd_component.ssh.settings.config import DEFAULT_PORT, DEFAULT_USER, HostConfig
 from etcd_component.ssh.workstation import paths, tools
-from etcd_component.text.input_text import ascii_lines
+from etcd_component.text.input_text import unix_lines
 
 HOST_KEY_TYPES = (
     "ssh-ed25519",
@@ -170,6 +170,7 @@ def _find(name: str, file: Path) -> str:
     """Return the output of `ssh-keygen -F` for a name.
 
     `ssh-keygen` cannot read byte order marks or UTF-16, so it gets an ASCII copy of such a file.
+    The file has no single encoding to decode: `ssh` appends ASCII to it, and PowerShell UTF-16.
     """
     try:
         content = file.read_bytes()
@@ -180,7 +181,9 @@ def _find(name: str, file: Path) -> str:
     if content.isascii() and b"\0" not in content:
         return tools.run("ssh-keygen", "-F", name, "-f", str(file), purpose=purpose).stdout
     with tempfile.NamedTemporaryFile("w", encoding="ascii") as copy:
-        print(ascii_lines(content), file=copy, flush=True)
+        print(
+            unix_lines(content.replace(b"\0", b"").decode("ascii", "ignore")), file=copy, flush=True
+        )
         return tools.run("ssh-keygen", "-F", name, "-f", copy.name, purpose=purpose).stdout
 
 

@@ -9,7 +9,8 @@ from etcd_component.ssh.trust import host_keys
 
 
 @pytest.mark.parametrize(
-    "encodings", [("utf-8-sig", "utf-8"), ("utf-16", "utf-16-le"), ("utf-8", "utf-16")]
+    "encodings",
+    [("utf-8-sig", "utf-8"), ("utf-16", "utf-16-le"), ("utf-8", "utf-16"), ("utf-16", "utf-8")],
 )
 def test_every_line_is_found(tmp_path, encodings):
     subprocess.run(["ssh-keygen", "-qt", "ed25519", "-N", "", "-f", tmp_path / "key"], check=True)

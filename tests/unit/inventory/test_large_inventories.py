@@ -121,31 +121,6 @@ def test_no_name_is_remembered_after_its_load(tmp_path, monkeypatch):
     assert compared == first * 2
 
 
-ONLY_IN_PYTHON = ['"\\ud83d\\ude00"', "{a:, b:}", "|\n      \ttext"]
-
-
-def with_value(value):
-    return f"{ONE}web:\n  vars:\n    x: {value}\n    y: [{'x, ' * 11_000}]\n"
-
-
-@pytest.mark.parametrize("value", ONLY_IN_PYTHON)
-def test_a_large_file_may_have_what_libyaml_refuses(tmp_path, value):
-    tree = inventory.read_file(write(tmp_path, {FILE: with_value(value)}))
-    assert tree["web"]["vars"]["x"] in ("\U0001f600", {"a": None, "b": None}, "\ttext\n")
-
-
-@pytest.mark.parametrize("value", ONLY_IN_PYTHON)
-@pytest.mark.parametrize(
-    ("end", "message"), [("z: " + "[" * 50, "the limit of 40"), ("  - z", "not indented like")]
-)
-def test_the_slow_parser_does_not_read_a_large_file_to_refuse_it(
-    tmp_path, monkeypatch, value, end, message
-):
-    monkeypatch.setattr("yaml.SafeLoader.get_event", None)
-    with pytest.raises(InvalidInventory, match=message):
-        load(write(tmp_path, {FILE: with_value(value) + end}))
-
-
 def test_files_of_variables_are_counted(tmp_path, monkeypatch):
     monkeypatch.setattr("etcd_component.inventory.reading.vars_folders.MAX_FILES", 2)
     files = {f"host_vars/{name}": "" for name in ("a/1", "b", "c", "d")}

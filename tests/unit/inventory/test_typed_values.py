@@ -168,8 +168,6 @@ SAVED = {
     "cr": lambda text: text.replace("\n", "\r").encode(),
     "powershell": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
     "big-endian": lambda text: codecs.BOM_UTF16_BE + text.encode("utf-16-be"),
-    "no-mark": lambda text: text.encode("utf-16-le"),
-    "utf-32": lambda text: text.encode("utf-32"),
 }
 saved = pytest.mark.parametrize("save", SAVED.values(), ids=SAVED)
 
@@ -184,6 +182,18 @@ def test_a_private_key_is_the_same_however_it_was_saved(tmp_path, save):
     (tmp_path / "key").write_bytes(save(PRIVATE_KEY))
     assert read_key(tmp_path / "key", None).text == PRIVATE_KEY
     assert parse_key(save(PRIVATE_KEY).decode(errors="replace"), None, "it").text == PRIVATE_KEY
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32"])
+def test_a_key_that_pulumi_has_stored_from_another_encoding_still_works(encoding):
+    stored = PRIVATE_KEY.encode(encoding).decode(errors="replace")
+    assert parse_key(stored, None, "it").text == PRIVATE_KEY
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32", "cp1252"])
+def test_no_other_encoding_is_guessed(tmp_path, encoding):
+    with pytest.raises(InvalidInventory, match=r"SUMS, line 1: it is not UTF-8 .* as UTF-8"):
+        with_checksums(tmp_path, "# grün\n".encode(encoding))
 
 
 def test_the_whole_file_of_age_keygen_is_a_private_key():
@@ -214,9 +224,8 @@ def test_checksums_are_read_from_any_tool_and_encoding(tmp_path, save, line):
         line.format(sum=digest, name=f"etcd-v3.7.90-linux-{arch}.tar.gz") + "\n"
         for arch, digest in sums.items()
     ]
-    for content in (save("".join(lines)), lines[0].encode() + save(lines[1])):
-        plan = with_checksums(tmp_path, content)
-        assert (plan.clusters[0].settings.archive_sha256, plan.warnings) == (sums, ())
+    plan = with_checksums(tmp_path, save("".join(lines)))
+    assert (plan.clusters[0].settings.archive_sha256, plan.warnings) == (sums, ())
 
 
 def test_damaged_and_contradicting_checksums_get_a_warning(tmp_path):

@@ -95,6 +95,11 @@ def test_what_has_no_effect_gets_a_warning(loaded, files, message):
     assert not cluster.settings.safeguard
 
 
+def test_a_safeguard_in_an_unsupported_encoding_is_not_skipped(loaded):
+    with pytest.raises(InvalidInventory, match=r"etcd\.yml, line 1: it is not UTF-8"):
+        loaded({"group_vars/etcd.yml": GUARD.encode("utf-16-le").decode()})
+
+
 def test_files_of_other_programs_are_left_alone(loaded):
     files = {
         "group_vars/all/a.yml": "pg_version: 1\npg_version: 2\nansible_user: dba\n",

@@ -98,6 +98,7 @@ def test_an_empty_file_is_an_empty_mapping(yaml_file: Callable[..., Path], conte
         b"a:\r\n  b: 1\r\n",
         b'{"a": {"b": 1}}',
         b'{\n\t"a": {\n\t\t"b": 1\n\t}\n}',
+        b"a:\t\n  b:\t1\t# aligned\n",
         b"a:\r  b: 1\r",
         b"---\na: {b: 1}\n---\n",
         "a:\r\n  b: 1\r\n".encode("utf-16"),
@@ -199,7 +200,11 @@ def _nested_aliases(innermost: str, more: Callable[[str], str], levels: int) -> 
         ("a: b\n<<<<<<< HEAD\nc: d\n", ", line 2", "merge conflict", "resolve"),
         ("```yaml\na: b\n```\n", ", line 1", "Markdown", "delete these lines"),
         ("a:\n    b: 1\n  c: 2\n", ", line 3", "not indented like", "align it"),
-        ("a: b\nc: \0\n", ", line 2", "'\\x00' is not allowed", "delete it"),
+        ("a: b\nc: \a\n", ", line 2", "'\\x07' is not allowed", "delete it"),
+        ("a: b\n".encode("utf-16-le"), ", line 1", "UTF-16 with a byte order mark", "as UTF-8"),
+        ("a: b\n".encode("utf-32"), ", line 1", "not UTF-8 text", "save it as UTF-8"),
+        ("a: b\nc: d\te\n", ", line 2", "it is not valid YAML", "spaces instead of tabs"),
+        ("a: [https://b/?c]\n", ", line 1", "'?'", "in quotes"),
         ("a: 1\n---\nb: 2\n", ", line 2", "a second document", "keep one document"),
         ("- a\n", "", "it is a list, not a YAML mapping", "groups with hosts"),
         ("a\n", "", "it is text, not a YAML mapping", "groups with hosts"),
@@ -265,6 +270,11 @@ def test_an_invalid_file_is_refused_with_line_and_fix(
     assert error.location == location
     assert problem in error.problem
     assert fix in error.fix
+
+
+def test_a_file_is_read_without_libyaml(yaml_file, monkeypatch):
+    monkeypatch.delattr(yaml, "CSafeLoader", raising=False)
+    assert inventory.read_file(yaml_file("a: {b:, c:}")) == {"a": {"b": None, "c": None}}
 
 
 def test_nesting_is_limited(yaml_file: Callable[..., Path]) -> None:

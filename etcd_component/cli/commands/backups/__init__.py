@@ -36,7 +36,7 @@ from etcd_component.shared.backups.table import format_table
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.text.input_text import decode
+from etcd_component.text.input_text import UndecodableError, decode
 
 
 def show(
@@ -183,8 +183,8 @@ def print_keys(stack: str, cluster: str | None, passphrase_file: Path | None) ->
             text = decode(passphrase_file.expanduser().read_bytes())
         except OSError as error:
             raise ReportedError(f"cannot read {passphrase_file}: {error.strerror}") from None
-        except UnicodeDecodeError:
-            raise ReportedError(f"{passphrase_file} is not text; save it as UTF-8") from None
+        except UndecodableError as error:
+            raise ReportedError(f"{passphrase_file}: {error}; {error.fix}") from None
         keys = {"that passphrase": check_flag("--passphrase-file", from_passphrase, text)}
     if not any(keys.values()):
         raise ReportedError(
