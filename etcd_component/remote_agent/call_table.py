@@ -67,6 +67,8 @@ CALLS: Final = {
     "space": Call(60, "space", has_proof=False),
     "stored-scopes": _report(9, "scopes"),
 }
+READS_YAML: Final = frozenset({"contents", "inspect", "preflight"})
+"""The commands that get PyYAML, to read the configuration files of running etcds."""
 GUEST: Final = Call(9, "reports", has_proof=False, answers_despite_failure=bool)
 """The call of the guest, the program that we send to a machine that runs a client of etcd.
 

@@ -20,8 +20,9 @@ from etcd_component.debug_log import children
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Instance, Login
 from etcd_component.model.decoding import from_json
-from etcd_component.remote_agent import command_line, sudo_probe
-from etcd_component.remote_agent.call_table import CALLS, GUEST, UPLOADS, Call
+from etcd_component.remote_agent import command_line, sudo_probe, yaml_reader
+from etcd_component.remote_agent.call_table import CALLS, GUEST, READS_YAML, UPLOADS, Call
+from etcd_component.shared.adoption.found import YAML_VARIABLE
 from etcd_component.shared.io.output import AskAnother
 from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS
 from etcd_component.shared.values.json_object import json_object
@@ -202,7 +203,10 @@ def summary(errors: Sequence[CallError], problem: str = "", advice: str = "") ->
 
 
 def _send(agent: Agent, words: Sequence[str], seconds: float, stdin: str | BinaryIO) -> _Ended:
-    line, program = command_line.with_loader(words, sudo=agent.login.sudo)
+    variables = []
+    if words[0] in READS_YAML and isinstance(stdin, str):
+        variables, stdin = [YAML_VARIABLE], f"{yaml_reader.packed()}\n{stdin}"
+    line, program = command_line.with_loader(words, *variables, sudo=agent.login.sudo)
     rest = io.BytesIO(stdin.encode()) if isinstance(stdin, str) else stdin
     rest.seek(0)
     sent = ProgramOffer(program, rest)

@@ -112,16 +112,19 @@ def receive(path: str, sha256: str, *, sudo: bool) -> str:
     return command_line([*sudo_prefix(sudo=sudo), "sh", "-c", _RECEIVE, "sh"], [path, sha256])
 
 
-def with_loader(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
+def with_loader(argv: Sequence[str], *variables: str, sudo: bool = False) -> tuple[str, bytes]:
     """Return the command line and the program that run `etcd-node ARGV` without installing it.
 
     The program is this package's agent, to be sent on standard input as a `ProgramOffer`. The
     command line holds a short loader, which declines the program if the same agent is installed.
     The loader is not part of the input, so that it can answer before any input has arrived.
+    After the program, it reads one line of the input into each of the environment `variables`.
     """
     program = agent_file.agent()
     installed = [str(paths.PROGRAM), str(monitor_paths.PROGRAM)]
-    arguments = json.dumps([installed, agent_file.sha256(), len(program), INSTALL_PYTHON])
+    arguments = json.dumps(
+        [installed, agent_file.sha256(), len(program), INSTALL_PYTHON, *variables]
+    )
     loader = f"exec({_source('loader')!r});main(*{arguments})"
     return with_name(" ".join(["etcd-node", *argv[:1]]), _python(loader, argv, sudo=sudo)), program
 

@@ -11,18 +11,11 @@ import zlib
 from functools import cache
 from pathlib import Path
 
-import yaml
-
+from etcd_component.remote_agent import yaml_reader
 from etcd_component.shared.machine.python import INSTALL_PYTHON
 
 _ROOT = Path(__file__).parents[2]
 _IMPORT = re.compile(r"^ *from (etcd_component\S*) import (\([^)]*|.*)", re.MULTILINE)
-_YAML = "composer constructor error events loader nodes parser reader resolver scanner tokens"
-"""The modules of PyYAML that are needed for reading.
-
-They are sent along, because a server may have no PyYAML, or only a copy that the user postgres can
-alter.
-"""
 
 _MAIN = """\
 import sys
@@ -47,10 +40,7 @@ main()
 @cache
 def guest() -> bytes:
     """Return the script. It reads its requests from the rest of the standard input."""
-    sources = {
-        f"yaml.{name}": Path(yaml.__file__).with_name(f"{name}.py").read_text(encoding="utf-8")
-        for name in _YAML.split()
-    }
+    sources = yaml_reader.sources()
     _add("etcd_component.guest.main", sources)
     packed = base64.b64encode(zlib.compress(json.dumps(sources).encode())).decode()
     return _MAIN.format(install=INSTALL_PYTHON, sources=packed).encode()

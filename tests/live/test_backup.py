@@ -17,6 +17,7 @@ from dev.lab import Lab
 from dev.lab.releases import DEFAULT, PREVIOUS
 from dev.nodes.inspection import FIRST, processes, shell
 from dev.s3_server import S3Server, versitygw_program
+from etcd_component.remote_agent import yaml_reader
 from tests.live import checks
 from tests.live.conftest import Connect, inventory
 from tests.live.data import keys
@@ -165,7 +166,8 @@ kill -CONT $pid && systemctl stop backups
 @pytest.mark.slow
 def test_the_etcd_that_verifies_a_backup_is_not_taken_for_another_cluster(nodes, project):
     project.stack(inventory(nodes, 1, etcd_backup=True)).up()
-    printed = shell(nodes, FIRST, "timeout 120 sh", stdin=LOOK_DURING_A_VERIFICATION)
+    script = yaml_reader.EXPORT + yaml_reader.packed() + LOOK_DURING_A_VERIFICATION
+    printed = shell(nodes, FIRST, "timeout 120 sh", stdin=script)
     inspected, of_others = map(json.loads, printed.splitlines())
     assert [each["name"] for each in inspected["running"]] == ["etcd-1"]
     assert of_others["stores"] == []

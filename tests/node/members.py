@@ -29,8 +29,9 @@ from dev.waiting import eventually
 from etcd_component import render
 from etcd_component.agent.runtime import install_program
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
-from etcd_component.remote_agent import agent_file, command_line
+from etcd_component.remote_agent import agent_file, command_line, yaml_reader
 from etcd_component.render import exporter
+from etcd_component.shared.adoption.found import YAML_VARIABLE
 from tests.node import prepared
 
 if TYPE_CHECKING:
@@ -249,6 +250,8 @@ class Members:
         """Run etcd-node on the instance's node, for that instance."""
         target = self.instance_options(seq, subcommand, options)
         argv = [*self.etcd_node(subcommand), *target, *options]
+        if subcommand == "claim" and "--adopt" in options:
+            argv = ["env", f"{YAML_VARIABLE}={yaml_reader.packed()}", *argv]
         done = self.lab.exec(self.node(seq), *argv, stdin=stdin, check=check)
         if done.returncode == 0 and subcommand not in _READ_ONLY:
             # The last line proves to Pulumi that the command has finished; tests do not need it.

@@ -11,11 +11,10 @@ from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.adopt import client_port, discover, keys, ports, processes, simple_yaml
+from etcd_component.agent.adopt import client_port, config_file, discover, keys, ports, processes
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host, process
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.shared.adoption import settings
 from etcd_component.shared.adoption.adoption import endpoint
 from etcd_component.shared.adoption.contents import DATA_PARENTS, ClusterKeys, Contents, Query
 from etcd_component.shared.io.output import print_json, refuse
@@ -56,8 +55,7 @@ def _with_own_files(found: Found) -> Found:
     root, values = processes.root(found.pid), found.settings
     if found.config_file:
         try:
-            text = Path(root + found.config_file).read_text(encoding="utf-8", errors="replace")
-            values = settings.from_file(simple_yaml.parse(text))
+            values = config_file.read(Path(root + found.config_file))
         except (OSError, ValueError):
             return found
     client, peer = ports.read(values, processes.directory(found.pid), root)

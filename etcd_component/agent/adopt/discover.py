@@ -10,7 +10,7 @@ from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.adopt import api, installed, ports, processes, simple_yaml
+from etcd_component.agent.adopt import api, config_file, installed, ports, processes
 from etcd_component.agent.system import dependents, mounts, privileges, process
 from etcd_component.shared.adoption import settings
 from etcd_component.shared.adoption.found import KEY, OTHER, OURS, PIGSTY, Found, InspectionRequest
@@ -115,12 +115,11 @@ def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
     if not found.unit:
         return {}, str(file), f"{file} was not read"
     try:
-        document = simple_yaml.parse(file.read_text(encoding="utf-8", errors="replace"))
+        return config_file.read(file), str(file), ""
     except OSError as error:
         return {}, str(file), f"{file} cannot be read ({error.strerror})"
     except ValueError as error:
         return {}, str(file), f"{file}: {error}"
-    return settings.from_file(document), str(file), ""
 
 
 def _original_of_copy(found: Found) -> Path | None:

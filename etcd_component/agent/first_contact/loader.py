@@ -7,8 +7,8 @@ import runpy
 import sys
 
 
-def main(paths: "list[str]", sha256: str, size: int, install: str) -> None:
-    """Answer the `ProgramOffer` of `ssh/exchange.py`, and run the agent."""
+def main(paths: "list[str]", sha256: str, size: int, install: str, *variables: str) -> None:
+    """Answer the `ProgramOffer` of `ssh/exchange.py`, read a line per variable, and run."""
     major, minor = sys.version_info[:2]
     if (major, minor) < (3, 9):
         found = f"this machine has Python {major}.{minor}"
@@ -21,6 +21,8 @@ def main(paths: "list[str]", sha256: str, size: int, install: str) -> None:
         agent = first + sys.stdin.buffer.read(size - 1)
         if first == b"\n" or len(agent) != size:
             sys.exit("etcd-node: the transfer was incomplete; run the command again")
+    for name in variables:
+        os.environ[name] = sys.stdin.buffer.readline().decode()
     _run(agent)
 
 

@@ -40,6 +40,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_component.agent.preflight.subject import Subject
+    from etcd_component.agent.runtime.options import PreflightOptions
+    from etcd_component.shared.adoption.found import Found
 
 
 def holder(subject: Subject) -> Iterator[MachineFinding]:
@@ -205,9 +207,17 @@ def advise_on_running_etcd(subject: Subject) -> list[MachineFinding]:
             ),
         )
         for found in discover.read_configurations()
-        if (
-            adoption.is_in_the_way(found, (options.client_port, options.peer_port), options.data)
-            or (found.unit and host.overlap(found.data_dir, options.data))
-        )
+        if _may_be_in_the_way(found, options)
         and not (found.installed and options.owner in {"", found.installed.owner})
     ][:1]
+
+
+def _may_be_in_the_way(found: Found, options: PreflightOptions) -> bool:
+    if found.unit and found.config_file and not found.settings:
+        # Its ports and data directory are unknown, as in a claim that came without PyYAML.
+        # `other_claims` compares those of our other clusters.
+        return found.installed is None or found.installed.cluster == options.cluster
+    ports = (options.client_port, options.peer_port)
+    return adoption.is_in_the_way(found, ports, options.data) or bool(
+        found.unit and host.overlap(found.data_dir, options.data)
+    )

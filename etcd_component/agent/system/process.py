@@ -108,9 +108,9 @@ def exists(program: str) -> bool:
 
 
 def clean_environment() -> None:
-    """Clear the caller's environment, except for the variables of sudo and the tests."""
+    """Clear the caller's environment, except for the variables of sudo and our own."""
     for name in list(os.environ):
-        if name not in {"ETCD_NODE_WAITS", "SUDO_UID", "SUDO_USER"}:
+        if name not in {"ETCD_NODE_PYYAML", "ETCD_NODE_WAITS", "SUDO_UID", "SUDO_USER"}:
             del os.environ[name]
     os.environ["PATH"] = paths.SEARCH_PATH
     os.environ["LC_ALL"] = "C"

@@ -13,6 +13,8 @@ registered with an input that is made up, or taken from the state instead of the
   the recorded launcher.
 - A Command must not run for a command line that matters only to its next run. `choose_update_line`
   keeps the recorded line.
+- A claim must not run just because an adoption has ended, or PyYAML has another version.
+  It takes its copy of PyYAML from `recorded_stdin`.
 - A Command must not run until its first change. `deferred_scripts` passes its line as `update`,
   without `create`.
 
@@ -310,6 +312,11 @@ class RerunTriggers:
         create: pulumi.Output[Any] = stays.apply(lambda waits: None if waits else line)
         update: pulumi.Output[Any] = stays.apply(lambda waits: line if waits else None)
         return Scripts(create, update)
+
+    def recorded_stdin(self, name: str) -> str:
+        """Return the standard input that the state records for a Command, or an empty string."""
+        before = self._inputs.commands.get(name)
+        return (before.stdin or "") if before else ""
 
     def recorded_remote_path(self, name: str) -> str:
         """Return the remote path that the state records for an upload, or an empty string."""

@@ -33,7 +33,7 @@ _Options = Callable[[Sequence[pulumi.Resource]], pulumi.ResourceOptions]
 _HIDDEN = pulumi.ResourceOptions(hide_diffs=["stdin"])
 
 
-def claim(
+def claim(  # noqa: PLR0913 - all but two are named by the caller
     machine: Machine,
     name: str,
     *,
@@ -43,6 +43,7 @@ def claim(
     more: pulumi.ResourceOptions | None = None,
     generation: str = "",
     first_address: str = "",
+    prelude: str = "",
 ) -> StepCommand:
     """Upload the agent, and run it to claim the machine for `name`.
 
@@ -58,6 +59,7 @@ def claim(
         first_address: The address at which the machine was claimed, if it has moved since. Any
             other change of address means another machine, and the previous machine is uninstalled
             first.
+        prelude: Lines of shell that run before the agent.
 
     Raises:
         pulumi.RunError: The agent cannot be packed.
@@ -77,10 +79,10 @@ def claim(
         machine.reruns.recorded_remote_path(agent),
     )
     more = pulumi.ResourceOptions.merge(_HIDDEN, more)
-    ignored = more.ignore_changes or []
+    ignored, script = more.ignore_changes or [], prelude + start_script(program)
 
     def is_unchanged(lines: Scripts) -> pulumi.Output[bool]:
-        return machine.reruns.is_unchanged(node, lines, start_script(program), ignored)
+        return machine.reruns.is_unchanged(node, lines, script, ignored)
 
     def lines_for(path: pulumi.Output[str]) -> Scripts:
         lines, terms = scripts(path), machine.terms
@@ -118,7 +120,7 @@ def claim(
         create=lines.create,
         update=lines.update,
         delete=lines.delete,
-        stdin=start_script(program),
+        stdin=script,
         machine=first_address or machine.address,
         opts=pulumi.ResourceOptions.merge(options([uploaded]), more),
     )

@@ -21,6 +21,8 @@ ACCEPTED, REFUSED, UNTRIED = "accepted", "refused", "untried"
 """The values of `Access.login`."""
 KEY = "running"
 """The key of the list of members in the document that `etcd-node inspect` prints."""
+YAML_VARIABLE = "ETCD_NODE_PYYAML"
+"""The environment variable in which the agent gets PyYAML, to read a running etcd's file."""
 
 
 def certificates_in(text: str) -> list[str]:

@@ -12,13 +12,12 @@ from dataclasses import asdict
 from datetime import UTC, datetime
 
 import pytest
-import yaml
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding
 
 from dev.authority import named
-from etcd_component.agent.adopt import simple_yaml
+from etcd_component.agent.adopt import config_file
 from etcd_component.agent.etcd import accounts, wal
 from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.pki import certificates
@@ -205,11 +204,15 @@ peer-transport-security:
 """
 
 
-def test_a_damaged_configuration_is_read_or_refused():
-    assert simple_yaml.parse(CONFIGURATION) == yaml.safe_load(CONFIGURATION)
+def test_a_damaged_configuration_is_read_or_refused(tmp_path):
+    def read(text):
+        (tmp_path / "etcd.yaml").write_bytes(text.encode(errors="surrogatepass"))
+        return config_file.read(tmp_path / "etcd.yaml")
+
+    assert read(CONFIGURATION)["cipher-suites"] == "one,two"
     extremes = [
         "a: " + "[" * 3000 + "]" * 3000,
         "".join(f"{' ' * depth}a:\n" for depth in range(1200)),
         "a: [\n" + "b,\n" * 20_000,
     ]
-    outcomes(simple_yaml.parse, [*texts(CONFIGURATION, 1500), *extremes], ValueError)
+    outcomes(read, [*texts(CONFIGURATION, 1500), *extremes], ValueError)

@@ -12,7 +12,8 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.runtime import install_program
-from etcd_component.remote_agent import agent_file, calls, command_line
+from etcd_component.remote_agent import agent_file, calls, command_line, yaml_reader
+from etcd_component.shared.adoption.found import YAML_VARIABLE
 from etcd_component.shared.machine import monitor_paths, paths
 from etcd_component.ssh import exchange
 from etcd_component.ssh.errors import StalledError
@@ -110,6 +111,15 @@ def test_neither_byte_code_of_this_python_nor_the_right_to_execute_is_needed(nod
 def test_a_failed_command_that_prints_an_answer_runs_once(node):
     assert call("1", "etcd-offer-accepted\n") == (1, "etcd-offer-accepted\n", "")
     assert (len(node.logins), node.received()) == (1, b"\netcd-offer-accepted\n")
+
+
+def test_an_inspection_brings_pyyaml_to_the_installed_agent(machine, monkeypatch):
+    agent = packed(f"import os, sys; print(os.environ['{YAML_VARIABLE}'], sys.stdin.read())")
+    monkeypatch.setattr(agent_file, "agent", lambda: agent)
+    monkeypatch.setattr(agent_file, "sha256", hashlib.sha256(agent).hexdigest)
+    install(paths.PROGRAM, agent)
+    assert call("inspect", "{}")[1].split() == [yaml_reader.packed(), "{}"]
+    assert agent not in machine.received()
 
 
 def test_a_large_file_arrives_whole_in_each_call(node):

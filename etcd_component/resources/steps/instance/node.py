@@ -10,7 +10,7 @@ from functools import partial
 import pulumi
 
 from etcd_component.model import resource_names, resource_types
-from etcd_component.remote_agent import agent_file
+from etcd_component.remote_agent import agent_file, yaml_reader
 from etcd_component.remote_agent.command_line import if_present_script
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.services import preflight_flags
@@ -46,7 +46,20 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
         more=ordering.after([*password, *unfinished_destroy.guard_again(steps)], own),
         generation=steps.generation,
         first_address=steps.member.node.first_address,
+        prelude=_export_pyyaml(steps),
     )
+
+
+def _export_pyyaml(steps: Steps) -> str:
+    """Return the line that gives the claim PyYAML during an adoption, or an empty string.
+
+    A recorded line stays until the agent changes, so that it is never the reason for a rerun.
+    """
+    claimed = steps.plan.previous.instance(steps.model.name).claim
+    line = steps.machine.reruns.recorded_stdin(steps.name("node")).partition("\n")[0]
+    if claimed and claimed.agent == agent_file.sha256() and line.startswith(yaml_reader.EXPORT):
+        return f"{line}\n"
+    return f"{yaml_reader.EXPORT}{yaml_reader.packed()}\n" if steps.plan.adopting else ""
 
 
 def _checked_subject(steps: Steps) -> pulumi.Output[Sequence[str]]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -166,7 +167,7 @@ def test_separate_cas_and_a_separate_wal(proc):
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        ("name: *secret\n", "line 11 is not plain YAML"),
+        ("name: *secret\n", "line 11 is not valid YAML"),
         ("data-dir: /new\n", "it has the data in /old open, but is configured for /new"),
     ],
 )
@@ -280,6 +281,23 @@ def test_a_failed_preflight_points_to_inspect(machine, proc, options, is_advised
     subject = SimpleNamespace(options=PreflightOptions(**options), is_ours=False)
     advice = ownership.advise_on_running_etcd(subject)
     assert ["etcd-cluster inspect" in each.fix for each in advice] == [True] * is_advised
+
+
+@pytest.mark.parametrize(
+    ("is_ours", "cluster", "is_advised"),
+    [(False, "other", True), (True, "etcd", True), (True, "other", False)],
+)
+def test_without_pyyaml_an_etcd_on_any_port_may_be_in_the_way(
+    machine, proc, monkeypatch, is_ours, cluster, is_advised
+):
+    if is_ours:
+        install(machine, proc)
+    else:
+        proc.add(70, "/usr/bin/etcd", proc.config("data-dir: /data/etcd\n"))
+    monkeypatch.setitem(sys.modules, "yaml.loader", None)
+    options = PreflightOptions(owner="new", cluster=cluster, client_port=1, peer_port=2)
+    advice = ownership.advise_on_running_etcd(SimpleNamespace(options=options, is_ours=False))
+    assert len(advice) == is_advised
 
 
 def test_the_document_is_read_as_it_was_written(document, monkeypatch):

@@ -13,6 +13,7 @@ import pytest
 from dev.authority import Authority, unlocked
 from etcd_component import EtcdCluster
 from etcd_component.model import Backup, Monitor, Restore
+from etcd_component.remote_agent import yaml_reader
 from etcd_component.shared.operations.operations import Operation
 from tests.unit.helpers.model.models import host, setting
 from tests.unit.helpers.program.recording import cluster as plain
@@ -108,6 +109,15 @@ def test_only_the_removal_of_a_lost_member_is_frozen_so_that_no_other_node_repea
     assert differences(host(3, lost=True)(CREATED), before=created()) == {
         "lost": {"ignore_changes"}
     }
+
+
+def test_only_the_claims_of_an_adoption_get_pyyaml():
+    def has_pyyaml(model):
+        claim = recorded(model, waits=False).command("etcd-1-node")
+        return yaml_reader.packed() in claim.inputs["stdin"]
+
+    assert has_pyyaml(ADOPTED)
+    assert not has_pyyaml(CREATED)
 
 
 def test_after_an_adoption_only_its_guards_change():
