@@ -106,6 +106,6 @@ def test_a_secret_false_damages_no_message():
     assert decode(encode(DOWN).replace("false", "[secret]"), Rank.NOTE) == DOWN
 
 
-@pytest.mark.parametrize("secret", ["headline", "null", "details"])
+@pytest.mark.parametrize("secret", ["text", "null", "details"])
 def test_the_sentence_survives_when_pulumi_masks_a_part_of_the_fields(secret):
     assert decode(encode(DOWN).replace(secret, "[secret]"), Rank.WARNING) == Message(str(DOWN))

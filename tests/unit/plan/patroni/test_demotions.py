@@ -233,7 +233,7 @@ def test_half_a_change_of_the_port_cuts_patroni_off_only_if_it_is_finished():
     assert "patronictl list` prints its table" in str(reverted)
     assert reverted.text == (
         "Patroni demotes its primary in scope main if it has only the endpoints of the half-done"
-        " update"
+        " update."
     )
 
 
