@@ -93,7 +93,7 @@ def root_password(file: Path | None, *, ask: bool) -> str | None:
     try:
         text = decode(file.read_bytes()) if file else getpass.getpass("Password of root: ")
     except UndecodableError as error:
-        raise ReportedError(f"{flag}: {error}; {error.fix}") from None
+        raise ReportedError(f"{flag}: {error}; save it as UTF-8") from None
     except (OSError, UnicodeDecodeError, EOFError):
         # Do not print the file's name: the user may have passed the password itself.
         raise ReportedError(f"{flag}: the password cannot be read") from None

@@ -184,7 +184,7 @@ def print_keys(stack: str, cluster: str | None, passphrase_file: Path | None) ->
         except OSError as error:
             raise ReportedError(f"cannot read {passphrase_file}: {error.strerror}") from None
         except UndecodableError as error:
-            raise ReportedError(f"{passphrase_file}: {error}; {error.fix}") from None
+            raise ReportedError(f"{passphrase_file}: {error}; save it as UTF-8") from None
         keys = {"that passphrase": check_flag("--passphrase-file", from_passphrase, text)}
     if not any(keys.values()):
         raise ReportedError(
