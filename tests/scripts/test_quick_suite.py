@@ -23,7 +23,6 @@ ADVICE = "pip install -e '.[test]'"
 SKIPPED_WITHOUT_PROC = [
     "test_guard.py::test_deleted_database_is_saved_with_its_last_writes[data/member/snap]",
     "test_guard.py::test_deleted_database_is_saved_with_its_last_writes[data]",
-    "test_rollout.py::test_rollout_is_refused_if_its_files_were_not_delivered",
 ]
 DESCRIBE_SYSTEM = (
     "import os, platform, time; print(platform.python_version(), os.listdir('/proc'),"
