@@ -173,6 +173,12 @@ def test_a_failed_preflight_does_not_advise_an_update(desk, capsys):
     assert "pulumi up" not in capsys.readouterr().out
 
 
+def test_flags_silence_every_question_on_a_terminal(desk):
+    Path("file").write_text("secret\n")
+    flags = f"--backend state --passphrase-file file --host-key {key_format.fingerprint(KEY)}"
+    assert desk.init(flags=flags) == 0
+
+
 def test_flags_answer_every_question_of_a_script(desk, capsys):
     desk.has_person = False
     assert desk.init(flags="--backend state") == 1
@@ -278,36 +284,6 @@ def test_files_only_asks_nothing_and_writes_a_line_for_each_host_and_backups(des
 def test_a_directory_that_looks_like_a_node_gets_a_warning(desk, capsys, folder, warns):
     assert desk.init(flags="--files-only", nodes="--node db1", folder=folder) == 0
     assert ("warning" in capsys.readouterr().err) == warns
-
-
-@pytest.mark.parametrize(
-    ("ancestors", "asks"),
-    [
-        ([], True),
-        (["-bash"], True),
-        (["/usr/bin/uv tool uvx x", "bash -ec x"], True),
-        (["/bin/sh ./new.sh"], False),
-        (["bash --norc -eu new -c x"], False),
-        (["sh -c etcd-cluster init && pulumi stack init prod"], False),
-        (["make"], False),
-        (["/bin/sh -c x", "make new"], False),
-        (["python3 new.py", "uv run new.py"], False),
-        (["uv run x", "bash new"], False),
-        ([""], False),
-    ],
-)
-def test_a_script_on_a_terminal_is_not_asked(ancestors, asks):
-    lines = [mock.Mock(stdout=f" {pid + 1} {each}\n") for pid, each in enumerate(ancestors, 1)]
-    with (
-        mock.patch.object(dialog, "sys"),
-        mock.patch.object(dialog, "os") as system,
-        mock.patch("subprocess.run", side_effect=lines),
-    ):
-        system.getpid.return_value, system.getppid.return_value = 0, 1
-        system.getpgrp.return_value = system.tcgetpgrp.return_value = len(ancestors)
-        assert dialog.has_person() == asks
-        system.tcgetpgrp.return_value = 99
-        assert not dialog.has_person(), "in the background"
 
 
 def test_a_second_run_refuses_a_wrong_passphrase(desk):
