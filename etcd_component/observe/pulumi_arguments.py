@@ -9,8 +9,13 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
-from etcd_component.debug_log.errors import ignoring
-from etcd_component.ssh.workstation.processes import children, nearest_pulumi, parents
+from etcd_component.ssh.workstation.processes import (
+    children,
+    directory_of,
+    environment_of,
+    nearest_pulumi,
+    parents,
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -20,6 +25,7 @@ class Invocation:
     line: PulumiCommandLine = field(default_factory=lambda: PulumiCommandLine.parse((), os.environ))
     directory: Path = Path()
     """The directory against which its relative paths are resolved."""
+    pid: int | None = None
 
     def file(self, flag: str) -> Path | None:
         """Return the file that a flag names; None without that flag."""
@@ -27,30 +33,26 @@ class Invocation:
         return self.directory / name if name else None
 
     def variables(self, names: Container[str]) -> dict[str, str] | None:
-        """Return those of its environment variables that have these names; None without /proc."""
-        if self.directory.is_relative_to("/proc"):
-            with ignoring(OSError):
-                entries = os.fsdecode(self.directory.with_name("environ").read_bytes()).split("\0")
-                pairs = (each.partition("=") for each in entries)
-                return {name: value for name, _, value in pairs if name in names}
-        return None
+        """Return those of its environment variables that have these names; None if unknown."""
+        found = environment_of(self.pid) if self.pid else None
+        return None if found is None else {name: found[name] for name in found if name in names}
 
 
 def invocation(project: Path, inline_stack: str = "") -> Invocation:
     """Return the command line and working directory of the `pulumi` that runs this program.
 
     That process is normally a parent. For an inline program of the Automation API it is a child,
-    and the caller passes the stack's full name as `inline_stack`. Without /proc, the directory is
-    assumed to be `project`.
+    and the caller passes the stack's full name as `inline_stack`. If the directory cannot be read,
+    it is assumed to be `project`.
     """
     processes = dict(children()) if inline_stack else {}
     arguments = _find_inline_runner(inline_stack, processes.values()) if inline_stack else ()
     if not arguments:
         processes = dict(parents())
         arguments = nearest_pulumi(processes.values())
-    links = (Path(f"/proc/{pid}/cwd") for pid, line in processes.items() if line == arguments)
-    directory = next(filter(os.path.isdir, links), project)
-    return Invocation(PulumiCommandLine.parse(arguments, os.environ), directory)
+    pid = next((pid for pid, line in processes.items() if line and line == arguments), None)
+    directory = directory_of(pid) if pid else None
+    return Invocation(PulumiCommandLine.parse(arguments, os.environ), directory or project, pid)
 
 
 def pulumi_arguments() -> Sequence[str]:

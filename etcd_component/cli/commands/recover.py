@@ -5,10 +5,11 @@ import json
 import os
 import re
 import socket
-import time
 from datetime import datetime
 from pathlib import Path
 from typing import Any
+
+import psutil
 
 from etcd_component.cli import project
 from etcd_component.cli.terminal import say
@@ -115,21 +116,15 @@ def _is_running_since(pid: int, moment: float) -> bool:
 
     A process that started later has only reused the ID.
     """
-    # Read the clock before the uptime. A delay between the two then makes the process look older,
-    # so that a live run is never mistaken for a reused ID.
-    now = time.time()
     try:
         with ignoring(PermissionError):
             os.kill(pid, 0)
-        fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-        uptime = float(Path("/proc/uptime").read_text().split()[0])
-    except OSError as error:
-        # Without /proc the process's start time is unknown, so assume that an existing process is
-        # the run.
-        return not isinstance(error, ProcessLookupError)
-    started = now - uptime + int(fields[19]) / os.sysconf("SC_CLK_TCK")
-    # Allow one second of tolerance, because the kernel keeps the boot time in whole seconds.
-    return fields[0] != "Z" and started <= moment + 1
+        process = psutil.Process(pid)
+        # Allow one second of tolerance, because the kernel keeps the boot time in whole seconds.
+        return process.status() != psutil.STATUS_ZOMBIE and process.create_time() <= moment + 1
+    except (psutil.Error, OSError) as error:
+        # The system may hide another user's process, so assume that one which exists is the run.
+        return not isinstance(error, ProcessLookupError | psutil.ZombieProcess)
 
 
 def _remove_pending_operations(stack: str, state: dict[str, Any]) -> None:

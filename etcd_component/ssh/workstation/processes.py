@@ -1,13 +1,16 @@
 """The parent and child processes of this one, and the `pulumi` process among them."""
 
 import os
-import subprocess
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
+import psutil
+
 from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
-from etcd_component.debug_log.children import run
-from etcd_component.debug_log.errors import ignoring, log_ignored
+from etcd_component.debug_log.errors import ignoring
+
+_UNREADABLE = (psutil.Error, OSError)
+"""Raised for a process that has ended, or that the system hides from this user."""
 
 
 def find_engine_pid() -> int | None:
@@ -44,45 +47,36 @@ def nearest_pulumi(command_lines: Iterable[Sequence[str]]) -> Sequence[str]:
 def parents() -> Iterator[tuple[int, Sequence[str]]]:
     """Yield the ID and the command line of each ancestor process, the nearest first."""
     pid = os.getppid()
-    while pid > 1 and (process := _process(pid)):
-        parent, arguments = process
-        yield pid, arguments
-        pid = parent
+    with ignoring(*_UNREADABLE):
+        while pid > 1:
+            process = psutil.Process(pid)
+            yield pid, _command_line(process)
+            pid = process.ppid()
 
 
 def children() -> Iterator[tuple[int, Sequence[str]]]:
     """Yield the ID and the command line of each child process."""
-    own, candidates = os.getpid(), [path.name for path in Path("/proc").glob("[0-9]*")]
-    if not candidates:
-        command = ["pgrep", "-P", str(own)]
-        with ignoring(OSError, subprocess.CalledProcessError):
-            candidates = run(command, capture_output=True, text=True, check=True).stdout.split()
-    for pid in map(int, candidates):
-        if (process := _process(pid)) and process[0] == own:
-            yield pid, process[1]
+    # `Process.children` fails if a single process of another user cannot be read.
+    for process in psutil.process_iter(["ppid"]):
+        if process.info["ppid"] == os.getpid():
+            yield process.pid, _command_line(process)
 
 
-def _process(pid: int) -> tuple[int, Sequence[str]] | None:
-    """Return a process's parent ID and command line; None if they cannot be read."""
-    try:
-        arguments = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").split("\0")
-        status = Path(f"/proc/{pid}/stat").read_text(errors="replace")
-        return int(status.rpartition(")")[2].split()[1]), arguments
-    except (OSError, ValueError, IndexError):
-        log_ignored()
-        return _process_by_ps(pid)
+def _command_line(process: psutil.Process) -> Sequence[str]:
+    with ignoring(*_UNREADABLE):
+        return process.cmdline()
+    return ()
 
 
-def _process_by_ps(pid: int) -> tuple[int, Sequence[str]] | None:
-    """Read a process with `ps`, for systems without /proc, such as macOS.
+def directory_of(pid: int) -> Path | None:
+    """Return a process's working directory; None if it cannot be read."""
+    with ignoring(*_UNREADABLE):
+        return Path(psutil.Process(pid).cwd())
+    return None
 
-    An argument with blanks, such as a message, is split into several.
-    """
-    command = ["ps", "-ww", "-o", "ppid=", "-o", "args=", "-p", str(pid)]
-    try:
-        printed = run(command, capture_output=True, text=True, check=True).stdout
-        parent, *arguments = printed.split()
-        return int(parent), arguments
-    except (OSError, ValueError, subprocess.CalledProcessError):
-        log_ignored()
-        return None
+
+def environment_of(pid: int) -> dict[str, str] | None:
+    """Return a process's environment variables; None if they cannot be read."""
+    with ignoring(*_UNREADABLE):
+        return psutil.Process(pid).environ()
+    return None

@@ -33,23 +33,23 @@ def test_the_parent_of_the_language_host_is_used_under_any_name():
     assert nearest_pulumi([*PARENT_COMMAND_LINES[:2], engine, ("sh",)]) == engine
 
 
-@pytest.mark.parametrize("proc", [True, False])
-def test_command_lines_of_parents_are_read_with_and_without_proc(
-    monkeypatch: pytest.MonkeyPatch, proc: bool
-) -> None:
-    """A child process prints the command lines of its parents. This process is the nearest."""
+def test_command_lines_of_parents_keep_an_argument_with_blanks():
     program = "import etcd_component.ssh.workstation.processes as r, json\n"
-    if not proc:
-        program += "r._process = r._process_by_ps\n"
     program += "print(json.dumps([line for _, line in r.parents()]))"
-    output = subprocess.run(
-        [sys.executable, "-c", program], capture_output=True, text=True, check=True
-    ).stdout
-    nearest, *_ = json.loads(output)
-    own = subprocess.check_output(["ps", "-ww", "-o", "args=", f"-p{os.getpid()}"], text=True)
-    assert " ".join(nearest).split() == own.split()
-    monkeypatch.setattr(os, "getppid", lambda: 1)
-    assert list(pulumi_arguments.parents()) == []
+    shell = ["sh", "-c", '"$@"; :', "a message", sys.executable, "-c", program]
+    assert json.loads(subprocess.check_output(shell))[0] == shell
+
+
+def test_an_inline_program_reads_directory_and_variables_of_its_engine(tmp_path):
+    words = ["sh", "-c", "echo; read _", "up", "--client=127.0.0.1:1", "--stack", "prod"]
+    variables = {"PATH": os.environ["PATH"], "WANTED": "a=b c"}
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+    with subprocess.Popen(words, cwd=tmp_path, env=variables, **pipes) as engine:
+        engine.stdout.readline()
+        invoked = pulumi_arguments.invocation(Path("/project"), "organization/etcd/prod")
+        assert invoked.directory.samefile(tmp_path)
+        assert invoked.variables({"WANTED"}) == {"WANTED": "a=b c"}
+    assert invoked.variables({"WANTED"}) is None
 
 
 @pytest.mark.parametrize(

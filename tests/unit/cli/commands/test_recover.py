@@ -1,29 +1,46 @@
 """Which locks `etcd-cluster recover` keeps."""
 
+import contextlib
 import json
 import os
 import socket
-import time
-from datetime import UTC, datetime
-from pathlib import Path
+import subprocess
+from datetime import UTC, datetime, timedelta
+from unittest import mock
 
+import psutil
 import pytest
 
+from dev.waiting import eventually
 from etcd_component.cli.commands import recover
+from tests.support.running.waiting import NEVER, has_ended
 
 
-def test_lock_of_a_running_update_stays_if_the_check_is_held_up(tmp_path, monkeypatch):
-    lock = tmp_path / "lock.json"
-    holder = {"pid": os.getpid(), "username": "anna", "hostname": socket.gethostname()}
-    lock.write_text(json.dumps(holder | {"timestamp": datetime.now(UTC).isoformat()}))
-    read_text, clock = Path.read_text, time.time
+@pytest.fixture
+def is_kept(tmp_path):
+    def check(pid, age=timedelta()):
+        lock, taken = tmp_path / "lock.json", datetime.now(UTC) - age
+        holder = {"pid": pid, "username": "anna", "hostname": socket.gethostname()}
+        lock.write_text(json.dumps(holder | {"timestamp": taken.isoformat()}))
+        with contextlib.suppress(recover.ReportedError):
+            recover._remove_stale_lock(lock, "prod")
+        return lock.exists()
 
-    def read_and_stall(path):
-        if path == Path("/proc/uptime"):
-            monkeypatch.setattr(time, "time", lambda: clock() + 86400)
-        return read_text(path)
+    return check
 
-    monkeypatch.setattr(Path, "read_text", read_and_stall)
-    with pytest.raises(recover.ReportedError, match="Wait until that run has finished"):
-        recover._remove_stale_lock(lock, "prod")
-    assert lock.exists()
+
+def test_lock_of_a_running_update_stays_unless_its_id_was_reused(is_kept):
+    assert is_kept(os.getpid())
+    assert not is_kept(os.getpid(), timedelta(days=365))
+
+
+def test_lock_of_a_process_that_the_system_hides_stays(is_kept, monkeypatch):
+    monkeypatch.setattr(psutil, "Process", mock.Mock(side_effect=psutil.NoSuchProcess(1)))
+    assert is_kept(os.getpid(), timedelta(days=365))
+
+
+def test_lock_of_an_ended_run_goes_before_and_after_its_parent_has_waited(is_kept):
+    with subprocess.Popen(["true"]) as run:
+        eventually("its end", lambda: has_ended(run.pid), NEVER, pause=0.01)
+        assert not is_kept(run.pid)
+    assert not is_kept(run.pid)
