@@ -15,8 +15,8 @@ import yaml
 
 from etcd_component.advice.text import Text
 from etcd_component.command_lines.stack_name import StackName
-from etcd_component.debug_log.errors import expecting, log_ignored
-from etcd_component.inventory.reading import yaml_nodes
+from etcd_component.debug_log.errors import expecting, ignoring, log_ignored
+from etcd_component.inventory.reading import yaml_files, yaml_nodes
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import (
     KEYS,
@@ -52,6 +52,19 @@ def as_written(get: GetSetting, stack: str, project: Path, file: Path | None = N
         return value if node is None else _restore_written_value(value, node, is_text=key in _TEXTS)
 
     return get_as_written
+
+
+def require_valid_yaml(file: Path) -> None:
+    """Raise InvalidInventory for a syntax that Pulumi accepts and our parser does not.
+
+    An update would otherwise use Pulumi's values, such as 342391 for the password `01234567`.
+    """
+    with ignoring(OSError, UndecodableError, yaml_nodes.Unreadable):
+        text = _read(file)
+        try:
+            yaml_nodes.compose(text)
+        except yaml.YAMLError as error:
+            raise yaml_files.syntax_error(file, text, error) from None
 
 
 def warnings(stack: str, project: Path, file: Path | None = None) -> list[str]:
@@ -152,11 +165,14 @@ def default_file(stack: str, directory: Path) -> Path:
     return project.parent / folder / f"Pulumi.{StackName.parse(stack).name}{project.suffix}"
 
 
+def _read(file: Path) -> str:
+    # Skip a pipe: Pulumi has already drained it, and opening it may block.
+    return decode(file.read_bytes()) if file.is_file() else ""
+
+
 def _document(file: Path) -> Mapping[str, yaml.Node]:
     try:
-        # Skip a pipe: Pulumi has already drained it, and opening it may block.
-        text = decode(file.read_bytes()) if file.is_file() else ""
-        return _children(yaml_nodes.compose(text))
+        return _children(yaml_nodes.compose(_read(file)))
     except (OSError, UndecodableError, yaml.YAMLError, yaml_nodes.Unreadable):
         log_ignored()
         return {}

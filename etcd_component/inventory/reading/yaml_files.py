@@ -73,7 +73,7 @@ def parse_mapping(
     except yaml_nodes.Unreadable as error:
         raise file_error(path, error.problem, error.fix, error.line) from None
     except yaml.YAMLError as error:
-        raise _damage_error(path, content) or _syntax_error(path, content, error) from None
+        raise _damage_error(path, content) or syntax_error(path, content, error) from None
     if not isinstance(value, dict | None):
         problem = f"it is {kind(value)}, not a YAML mapping"
         raise _damage_error(path, content) or file_error(path, problem, f"write {example}")
@@ -107,7 +107,8 @@ def _damage_error(path: Path, content: str) -> InvalidInventory | None:
     return file_error(path, problem, fix, content.count("\n", 0, found.start()) + 1)
 
 
-def _syntax_error(path: Path, content: str, error: yaml.YAMLError) -> InvalidInventory:
+def syntax_error(path: Path, content: str, error: yaml.YAMLError) -> InvalidInventory:
+    """Return the parser's error with its line and a fix."""
     position = getattr(error, "position", None)
     if position is not None:
         line = content.count("\n", 0, position) + 1

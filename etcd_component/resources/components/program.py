@@ -178,6 +178,8 @@ def _settings() -> tuple[GetSetting, list[str]]:
     if sdk.is_mocked():
         return stack_setting, []
     file = _stack_file()
+    with sdk.as_run_error():
+        stack_file.require_valid_yaml(file[-1])
     get = stack_file.as_written(stack_setting, *file)
     return get, [
         *plaintext_warnings(stack_file.settings(*file)),

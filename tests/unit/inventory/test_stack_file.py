@@ -241,3 +241,16 @@ def test_the_error_for_an_empty_stack_names_its_file(other_file, tmp_path, monke
         program.load({}.get, {})
     (error,) = refused.value.errors
     assert error.location == f"{other_file or 'stacks/Pulumi.prod.yaml'}: etcd:inventory"
+
+
+@pytest.mark.parametrize(
+    ("line", "fix"),
+    [("other:urls: [https://a/?b]", "in quotes"), ("other:text: a\tb", "spaces instead of tabs")],
+)
+def test_a_stack_file_that_only_pulumi_can_parse_is_refused(line, fix, tmp_path, monkeypatch):
+    file = tmp_path / "Pulumi.prod.yaml"
+    file.write_text(f"config:\n  etcd:etcd_root_password: 01234567\n  {line}\n")
+    monkeypatch.setattr(program.sdk, "is_mocked", lambda: False)
+    monkeypatch.setattr(program, "_stack_file", lambda: ("prod", tmp_path, file))
+    with pytest.raises(program.pulumi.RunError, match=rf"prod\.yaml, line 3: .*{fix}"):
+        program._settings()
