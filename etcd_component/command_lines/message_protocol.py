@@ -14,7 +14,6 @@ from etcd_component.advice.message import Message, Rank
 from etcd_component.command_lines.typed_arguments import TypedArguments
 
 _VARIABLE: Final = "ETCD_CLUSTER_MESSAGES"
-_VARIABLE_UP_TO_0_8: Final = "ETCD_MARK_SUMMARIES"
 _VERSION: Final = 4
 """Raise this with any change of the fields of `Request` or `Message`."""
 _MARK: Final = f"\n[etcd-message {_VERSION}] "
@@ -41,8 +40,8 @@ def request() -> Request | None:
 
 
 def runs_under_cli() -> bool:
-    """Return whether `etcd-cluster`, of any release, has started this run of Pulumi."""
-    return bool(os.environ.get(_VARIABLE) or os.environ.get(_VARIABLE_UP_TO_0_8))
+    """Return whether `etcd-cluster`, with any protocol version, has started this run."""
+    return bool(os.environ.get(_VARIABLE))
 
 
 def encode(value: Message) -> str:

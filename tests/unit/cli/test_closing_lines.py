@@ -10,7 +10,6 @@ from etcd_component.advice.message import FAILS_WHEN_APPLIED, Message, Rank, Sho
 from etcd_component.cli.engine.messages import Messages
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.progress import Progress
-from etcd_component.command_lines.message_protocol import Request
 from etcd_component.plan.patroni import demotions, rule
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.reporter import Reporter
@@ -116,17 +115,10 @@ def test_an_update_does_not_begin_with_the_notice_of_its_preview(monkeypatch, ca
     assert "give the new one" in closing
 
 
-@pytest.mark.parametrize(
-    "variables",
-    [{}, {"ETCD_MARK_SUMMARIES": "2", "ETCD_MARK_STEPS": "1"}, {"ETCD_CLUSTER_MESSAGES": "99 ?"}],
-)
+@pytest.mark.parametrize("variables", [{}, {"ETCD_CLUSTER_MESSAGES": "99 ?"}])
 def test_pulumi_and_a_command_of_another_release_get_no_mark(monkeypatch, variables):
     for name, value in variables.items():
         monkeypatch.setenv(name, value)
     monkeypatch.setattr(pulumi, "warn", (shown := []).append)
     display.show(Message("pause, then resume", rank=Rank.URGENT, afterwards="resume"))
     assert shown == ["pause, then resume"]
-
-
-def test_a_program_of_release_0_8_is_asked_for_no_mark():
-    assert not any(name.startswith("ETCD_MARK") for name in Request().environment())
