@@ -98,6 +98,8 @@ class NodePlan:
     """
     needs_age: bool
     """The machine needs the program `age`, because it encrypts or decrypts backups."""
+    claimed_agent: str
+    """The checksum of the agent with which the machine was last claimed; empty if it never was."""
     first_address: str
     """The address by which the claim identifies the machine. It stays the same after a move."""
     corrects_address: bool

@@ -30,7 +30,9 @@ _BY_INPUT: Final = "propertyDependencies"
 _HIDDEN: Final = f"interpreter[{launcher.SCRIPT_INDEX}]"
 
 SCRIPTS: Final = ("create", "update", "delete")
-LOGIN_INPUTS: Final = ("connection", "interpreter")
+CONNECTION: Final = "connection"
+"""The property with the login of a step of the built-in transport."""
+LOGIN_INPUTS: Final = (CONNECTION, "interpreter")
 """The inputs that change with a step's login, apart from sudo in its scripts."""
 
 

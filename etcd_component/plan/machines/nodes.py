@@ -36,6 +36,7 @@ def build_plan(
         ),
         needs_guard_first=not instance.lost and _is_unguarded(previous, instance, destroy),
         needs_age=_needs_age(cluster, instance, restore),
+        claimed_agent=applied.claim.agent if applied.claim else "",
         first_address=claimed_at if has_moved and claimed_at else address,
         corrects_address=may_correct and applied.address != address,
         origin=tuple(origin(instance)),

@@ -4,10 +4,11 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from etcd_component.model import resource_types, stored_servers
+from etcd_component.state import steps
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.values import is_secret, reveal
 
-_LOGINS: Final = ("connection", stored_servers.OUTPUT)
+_LOGINS: Final = (steps.CONNECTION, stored_servers.OUTPUT)
 """The properties with SSH logins. They are encrypted, but messages name their users and hosts."""
 _COMPONENTS: Final = (resource_types.CLUSTER, resource_types.MONITOR)
 

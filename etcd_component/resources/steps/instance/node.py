@@ -55,9 +55,9 @@ def _export_pyyaml(steps: Steps) -> str:
 
     A recorded line stays until the agent changes, so that it is never the reason for a rerun.
     """
-    claimed = steps.plan.previous.instance(steps.model.name).claim
+    is_same_agent = steps.member.node.claimed_agent == agent_file.sha256()
     line = steps.machine.reruns.recorded_stdin(steps.name("node")).partition("\n")[0]
-    if claimed and claimed.agent == agent_file.sha256() and line.startswith(yaml_reader.EXPORT):
+    if is_same_agent and line.startswith(yaml_reader.EXPORT):
         return f"{line}\n"
     return f"{yaml_reader.EXPORT}{yaml_reader.packed()}\n" if steps.plan.adopting else ""
 
