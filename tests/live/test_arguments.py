@@ -1,11 +1,10 @@
 """A program of two constructor calls has every refusal, summary and drift check."""
 
 import json
-import shutil
 
 import pytest
 
-from dev import elections, released
+from dev import elections
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 
@@ -40,7 +39,7 @@ def failure(outcome):
 
 
 @pytest.mark.core
-def test_stack_of_an_inventory_is_continued_by_two_calls(nodes, project, main, tmp_path):
+def test_stack_of_an_inventory_is_continued_by_two_calls(nodes, project, main):
     def on(node, **more):
         members = [{"seq": 1, "address": nodes.address(node)}]
         return {"nodes": members, "election_timeout": elections.timeout(), **more}
@@ -48,8 +47,6 @@ def test_stack_of_an_inventory_is_continued_by_two_calls(nodes, project, main, t
     def declare(**clusters):
         stack.environment["CLUSTERS"] = json.dumps(clusters)
 
-    released.unpack("0.2", tmp_path)
-    shutil.copy(tmp_path / "__main__.py", main)
     stack = project.stack(inventory(nodes, 1, etcd_safeguard=True))
     stack.up()
     outputs = stack.state().outputs
