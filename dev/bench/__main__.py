@@ -17,6 +17,7 @@ from dev.bench.bucket import measure_bucket
 from dev.bench.defrag import measure_defrag
 from dev.bench.fleet import Plan, measure_fleet
 from dev.bench.inventories import measure_inventories
+from dev.bench.preinstalled import measure_preinstalled
 from dev.bench.process import Failed
 from dev.bench.scopes import measure_scopes
 from dev.bench.servers import measure_servers
@@ -59,6 +60,7 @@ def _instead(arguments: argparse.Namespace, site: Site, programs: Mapping[str, S
         "servers": lambda: measure_servers(programs, runs),
         "scopes": lambda: measure_scopes(programs, runs),
         "transports": lambda: measure_transports(programs, runs),
+        "preinstalled": lambda: measure_preinstalled(programs, runs),
         "bucket": lambda: measure_bucket(programs, runs),
         "fleet": lambda: measure_fleet(programs, arguments.fleet, runs),
     }
@@ -76,7 +78,7 @@ def _arguments() -> argparse.Namespace:
         metavar="COMMIT",
         default=os.environ.get("AGAINST") or None,
         help="also measure a release or a commit:"
-        " the life, bucket, fleet, scopes, servers or transports",
+        " the life, bucket, fleet, preinstalled, scopes, servers or transports",
     )
     parser.add_argument(
         "--tokens",
@@ -132,6 +134,12 @@ def _arguments() -> argparse.Namespace:
         action="store_true",
         default=bool(os.environ.get("TRANSPORTS")),
         help="instead, measure a create and a rolling change with each SSH transport",
+    )
+    parser.add_argument(
+        "--preinstalled",
+        action="store_true",
+        default=bool(os.environ.get("PREINSTALLED")),
+        help="instead, measure a create of three members with etcd preinstalled and no backups",
     )
     parser.add_argument(
         "--bucket",

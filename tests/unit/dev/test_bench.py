@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 
 from dev import released
-from dev.bench import fleet, leftovers, life, servers, transports
+from dev.bench import fleet, leftovers, life, preinstalled, servers, transports
 from dev.bench.fleet import Plan
 from dev.bench.link import distant
 from dev.bench.table import figures_table, spread, table
@@ -123,6 +123,15 @@ def test_transports_are_compared_within_each_run() -> None:
     text = words(transports.as_text(columns))
     assert text.startswith("three members now, builtin now, openssh create with plain ssh 3.0 (")
     assert "create / plain ssh 3.0 x 5.0 (4.0-6.0) x" in text
+
+
+def test_a_create_is_compared_with_the_release_within_each_run() -> None:
+    def runs(*seconds):
+        return [{"create": each, "create nodes": 8, "create control": 4} for each in seconds]
+
+    text = words(preinstalled.as_text({"0.10": runs(10, 20), "now": runs(6, 16)}))
+    assert "create 15 (10-20) s 11 (6.0-16) s in percent of 0.10 100 70 (60-80)" in text
+    assert "percent" not in preinstalled.as_text({"now": runs(6)})
 
 
 def test_columns_take_turns_and_report_before_a_failure(capsys) -> None:
