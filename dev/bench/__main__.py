@@ -14,6 +14,7 @@ from dev.bench import life, machine
 from dev.bench.adoption import measure_adoption
 from dev.bench.backup import measure_backup
 from dev.bench.bucket import measure_bucket
+from dev.bench.commands import measure_commands
 from dev.bench.defrag import measure_defrag
 from dev.bench.fleet import Plan, measure_fleet
 from dev.bench.inventories import measure_inventories
@@ -58,6 +59,7 @@ def _instead(arguments: argparse.Namespace, site: Site, programs: Mapping[str, S
         "defrag": lambda: measure_defrag(site, arguments.defrag),
         "adoption": lambda: measure_adoption(site, runs),
         "servers": lambda: measure_servers(programs, runs),
+        "commands": lambda: measure_commands(programs, runs),
         "scopes": lambda: measure_scopes(programs, runs),
         "transports": lambda: measure_transports(programs, runs),
         "preinstalled": lambda: measure_preinstalled(programs, runs),
@@ -78,7 +80,7 @@ def _arguments() -> argparse.Namespace:
         metavar="COMMIT",
         default=os.environ.get("AGAINST") or None,
         help="also measure a release or a commit:"
-        " the life, bucket, fleet, preinstalled, scopes, servers or transports",
+        " the life, bucket, commands, fleet, preinstalled, scopes, servers or transports",
     )
     parser.add_argument(
         "--tokens",
@@ -116,6 +118,12 @@ def _arguments() -> argparse.Namespace:
         action="store_true",
         default=bool(os.environ.get("INVENTORIES")),
         help="instead, measure the load of large inventories; needs no lab",
+    )
+    parser.add_argument(
+        "--commands",
+        action="store_true",
+        default=bool(os.environ.get("COMMANDS")),
+        help="instead, measure each everyday command against `pulumi stack export`",
     )
     parser.add_argument(
         "--scopes",

@@ -16,7 +16,7 @@ import shutil
 import signal
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -295,9 +295,9 @@ class Stack:
             stdin,
         )
 
-    def started_action(self, name: str, *argv: str) -> Run:
-        """Start `etcd-cluster NAME`, for a `with` block."""
-        command = [sys.executable, "-m", "etcd_component", name, *argv, self.name]
+    def started_action(self, name: str, *argv: str, last: Sequence[str] = ()) -> Run:
+        """Start `etcd-cluster NAME`, for a `with` block. `last` follows the stack's name."""
+        command = [sys.executable, "-m", "etcd_component", name, *argv, self.name, *last]
         return Run(command, self.project.program, self.project.environment | self.environment, "")
 
     def preview(self, *argv: str, check: bool = True) -> Outcome:
