@@ -26,6 +26,7 @@ from dev.bench.site import SIZE, SIZES, Site, bench_lab
 from dev.bench.tokens import measure_tokens
 from dev.bench.transports import measure_transports
 from dev.bench.turns import say
+from dev.bench.users import measure_users
 from dev.lab import LabError
 
 LOCK = Path("/run/lock/etcd-bench")
@@ -64,6 +65,7 @@ def _instead(arguments: argparse.Namespace, site: Site, programs: Mapping[str, S
         "transports": lambda: measure_transports(programs, runs),
         "preinstalled": lambda: measure_preinstalled(programs, runs),
         "bucket": lambda: measure_bucket(programs, runs),
+        "users": lambda: measure_users(programs, arguments.users, runs),
         "fleet": lambda: measure_fleet(programs, arguments.fleet, runs),
     }
     return next((run() for option, run in by_option.items() if getattr(arguments, option)), "")
@@ -154,6 +156,12 @@ def _arguments() -> argparse.Namespace:
         action="store_true",
         default=bool(os.environ.get("BUCKET")),
         help="instead, measure a create whose state is in a distant bucket, plain and compressed",
+    )
+    parser.add_argument(
+        "--users",
+        type=int,
+        default=int(os.environ.get("USERS") or 0),
+        help="instead, measure a cluster with that many users, and with a tenth of them",
     )
     parser.add_argument("--runs", type=int, default=int(os.environ.get("BENCH_RUNS", "3")))
     arguments = parser.parse_args()
