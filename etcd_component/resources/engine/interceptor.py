@@ -16,6 +16,7 @@ An SDK that used a second client would bypass these patches without any error. S
 component calls `sdk_check.require_intercepted` before it creates its children.
 """
 
+import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import Context, copy_context
@@ -31,6 +32,8 @@ from etcd_component.resources.messages import display
 
 _Listener = Callable[[str, RegisterResourceResponse], None]
 _Manager = Callable[[], AbstractContextManager[None]]
+_OF_STACK_TRACE = re.compile("stackTrace|sourcePosition", re.IGNORECASE)
+"""A part of the name of each field from which the engine builds a resource's stack trace."""
 
 
 class Interceptor:
@@ -54,8 +57,9 @@ class Interceptor:
         self, send: Callable[..., Any], request: RegisterResourceRequest, **options: Any
     ) -> Any:
         if resource_types.PACKAGE in request.parent + request.type:
-            request.ClearField("stackTrace")
-            request.ClearField("sourcePosition")
+            for field, _ in request.ListFields():
+                if _OF_STACK_TRACE.search(field.name):
+                    request.ClearField(field.name)
         if prepare := self.preparations.get(request.name):
             prepare()
         with self._explain_stop():

@@ -1,5 +1,6 @@
 """Resources are registered without Python stack traces."""
 
+from types import SimpleNamespace
 from typing import Any
 
 import pulumi
@@ -40,3 +41,22 @@ def test_only_our_resources_lose_their_stack_frames():
 
     run()
     assert monitor.frames["ours"] == monitor.frames["ours-child"] == 0 < monitor.frames["theirs"]
+
+
+def test_every_field_of_a_stack_trace_is_cleared():
+    """The SDK sets `parentStackTraceHandle` only from 3.283 on, so the test sets it itself."""
+    sent = []
+    monitor = SimpleNamespace(
+        RegisterResource=lambda request: sent.append(request) or SimpleNamespace(urn=""),
+        RegisterResourceOutputs=print,
+        SignalAndWaitForShutdown=print,
+    )
+    interceptor.Interceptor(monitor)
+    kept = {"type": "etcd-component:index:Test", "name": "ours"}
+    traces = {
+        "parentStackTraceHandle": "1",
+        "sourcePosition": {"line": 1},
+        "stackTrace": {"frames": [{"pc": {"line": 1}}]},
+    }
+    monitor.RegisterResource(resource_pb2.RegisterResourceRequest(**kept, **traces))
+    assert sent == [resource_pb2.RegisterResourceRequest(**kept)]
