@@ -86,7 +86,6 @@ class _Composer:
 
         False inside a variable of another program.
         """
-        self._left = Budget(budget.values, budget.expanded)
         self._deepest = 0
         self._anchors: dict[str, _Anchored | None] = {}
         """The anchored nodes by anchor; None while a node is still being composed."""
@@ -101,11 +100,7 @@ class _Composer:
                     fix = "keep one document, without a second ---"
                     raise Unreadable(_line(event), "the file has a second document", fix)
                 root = root or node
-        self._spend()
         return root
-
-    def _spend(self) -> None:
-        self._budget.values, self._budget.expanded = self._left.values, self._left.expanded
 
     def _node(self, event: Any, events: Iterable[Any], depth: int) -> yaml.Node:
         anchor = event.anchor
@@ -116,9 +111,9 @@ class _Composer:
         if anchor in self._anchors:
             raise Unreadable(_line(event), "duplicate anchor", "give each anchor a unique name")
         self._anchors[anchor] = None
-        left, deepest, self._deepest = self._left.expanded, self._deepest, depth
+        left, deepest, self._deepest = self._budget.expanded, self._deepest, depth
         node = self._new_node(event, events, depth)
-        self._anchors[anchor] = _Anchored(node, left - self._left.expanded, self._deepest - depth)
+        self._anchors[anchor] = _Anchored(node, left - self._budget.expanded, self._deepest - depth)
         self._deepest = max(deepest, self._deepest)
         return node
 
@@ -163,22 +158,20 @@ class _Composer:
         self._keys.append(key.value if isinstance(key, yaml.ScalarNode) else "")
         if self._is_foreign(self._keys):
             self._is_counted = False
-            self._left.values += 1  # Refund the key, which was already counted.
+            self._budget.values += 1  # Refund the key, which was already counted.
         node = self._node(event, events, depth)
         self._is_counted = True
         self._keys.pop()
         return node
 
     def _count(self, event: Any, values: int, depth: int, expanded: int = 0) -> None:
-        left = self._left
+        left = self._budget
         left.values -= values if self._is_counted else 0
         left.expanded -= expanded or values
         if left.values < 0:
-            self._spend()
             problem = f"the limit of {limits.MAX_VALUES} keys and values is exceeded"
             raise Unreadable(_line(event), problem, limits.SPLIT)
         if left.expanded < 0:
-            self._spend()
             problem = (
                 f"with aliases expanded, the limit of {limits.MAX_EXPANDED} values is exceeded"
             )
