@@ -4,18 +4,15 @@ They are sent along, because a machine may have no PyYAML, or only a copy that t
 alter. They are no part of the agent, whose checksum must not depend on the version of PyYAML.
 """
 
-import base64
-import json
-import zlib
 from functools import cache
 from pathlib import Path
 
 import yaml
 
+from etcd_component.remote_agent import packed_modules
 from etcd_component.shared.adoption.found import YAML_VARIABLE
 
 _MODULES = "error tokens events nodes reader scanner parser composer constructor resolver loader"
-"""Each module follows those that it imports."""
 EXPORT = f"export {YAML_VARIABLE}="
 """The start of a line of shell that passes `packed` to the agent."""
 
@@ -31,4 +28,4 @@ def sources() -> dict[str, str]:
 @cache
 def packed() -> str:
     """Return the sources as one word, which `agent/adopt/config_file.py` loads."""
-    return base64.b64encode(zlib.compress(json.dumps(sources()).encode())).decode()
+    return packed_modules.pack(sources())

@@ -3,11 +3,8 @@
 from __future__ import annotations
 
 import binascii
-import json
 import os
-import sys
 import zlib
-from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.shared.adoption import settings
@@ -27,7 +24,8 @@ def read(file: Path) -> dict[str, str]:
     Raises OSError, and ValueError with a line's number but never its content.
     """
     if packed := os.environ.pop(YAML_VARIABLE, ""):
-        _load_modules(packed)
+        # This program, from `remote_agent.packed_modules`, makes PyYAML importable.
+        exec(zlib.decompress(binascii.a2b_base64(packed)), {})  # noqa: S102
     try:
         from yaml.loader import SafeLoader
     except ImportError:
@@ -55,12 +53,3 @@ def read(file: Path) -> dict[str, str]:
         if mark := getattr(error, "problem_mark", None):
             raise ValueError(f"line {mark.line + 1} is not valid YAML") from None
         raise ValueError("it is not a YAML mapping of settings in UTF-8") from None
-
-
-def _load_modules(packed: str) -> None:
-    """Import the modules of `remote_agent.yaml_reader.packed` from memory."""
-    sources = json.loads(zlib.decompress(binascii.a2b_base64(packed)))
-    for name, source in {"yaml": "", **sources}.items():
-        module = sys.modules[name] = ModuleType(name)
-        module.__package__ = "yaml"
-        exec(compile(source, name, "exec", dont_inherit=True), vars(module))  # noqa: S102
