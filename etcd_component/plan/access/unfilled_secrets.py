@@ -24,11 +24,12 @@ _S3_KEYS: Final = ("access_key", "secret_key")
 
 def refuse_new(stack: StackPlan) -> Iterator[Message]:
     """Refuse each secret that is an unfilled reference, and only warn if it may be in use."""
+    recorded = {*_recorded_values(stack.previous)}
     for plan in stack.clusters:
         if not stack.run.may_update(plan.cluster.name):
             continue
         for name, value in _find_unfilled(plan.cluster).items():
-            is_in_use = value in _recorded_values(stack.previous) or _may_be_unrecorded(plan, name)
+            is_in_use = value in recorded or _may_be_unrecorded(plan, name)
             text = Coded(
                 "secret-unfilled",
                 "{name} is a reference or a placeholder that nothing fills in, so its text {be} the"

@@ -17,10 +17,8 @@ from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.model import Node, resource_names
 from etcd_component.plan import recovery
 from etcd_component.plan.types import StackPlan
-from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.sudo.sudo_listing import Account, Recording, account_of
-from etcd_component.state.records.stack import StackRecord
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,11 +93,11 @@ def list_nodes(stack: StackPlan) -> Iterator[Recipient]:
             if plan.adopting or (
                 stack.run.may_update(member.name) and not member.instance.is_absent
             ):
-                has_had = has_begun or member.is_moving or has_had_secrets(stack.previous, node)
+                has_had = has_begun or member.is_moving or stack.previous.has_sent_secrets_to(node)
                 yield Recipient(member.name, node, not has_had, bool(plan.adopting or plan.restore))
     monitor = stack.configuration.monitor
     if monitor and not monitor.lost and stack.run.may_update(resource_names.MONITOR):
-        has_had = bool(monitor.former_address) or has_had_secrets(stack.previous, monitor.node)
+        has_had = bool(monitor.former_address) or stack.previous.has_sent_secrets_to(monitor.node)
         yield Recipient(resource_names.MONITOR, monitor.node, not has_had)
 
 
@@ -109,35 +107,8 @@ def list_new_servers(stack: StackPlan) -> Iterator[Recipient]:
     The delivery itself warns of the sudo on the others.
     """
     for server in stack.configuration.servers:
-        if not has_had_secrets(stack.previous, server):
+        if not stack.previous.has_sent_secrets_to(server):
             yield Recipient("", server, is_first=True)
-
-
-def has_had_secrets(previous: StackRecord, node: Node) -> bool:
-    """Return whether the state shows that the stack has sent secrets to a machine, in any role.
-
-    The login does not matter. A claim proves nothing, because it precedes all steps with secrets.
-    The address of a lost machine may belong to a new one.
-    """
-    addresses = {
-        each.address
-        for each in previous.instances.values()
-        if not each.lost and (each.is_member or each.binary or each.pki)
-    }
-    addresses |= {
-        resource_names.address_of_monitor(name)
-        for name, each in previous.monitor.machines.items()
-        if not each.lost and each.files
-    }
-    # An update records its servers when it starts, and delivers when it ends. So a first update
-    # that has failed has delivered nothing.
-    return node.address in addresses or any(
-        server.shares_machine_with(node) and not server.login.obstacle
-        for cluster in previous.clusters.values()
-        if cluster.members and Operation.CREATE not in cluster.under_way
-        for delivery in cluster.deliveries.values()
-        for server in delivery.servers
-    )
 
 
 def _decide(stack: StackPlan, recipient: Recipient) -> _Outcome:

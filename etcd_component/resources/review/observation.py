@@ -21,7 +21,6 @@ from etcd_component.observe.restore.restore_source import FoundBackup, locate
 from etcd_component.plan import recovery
 from etcd_component.plan.build import replan
 from etcd_component.plan.delivery.reachability import find_guarded_removal
-from etcd_component.plan.machines import sudo_logs
 from etcd_component.plan.monitor.build import plan_monitor
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import dependent_units
@@ -66,7 +65,7 @@ def try_connections(plan: StackPlan) -> StackPlan:
     plan = sudo_settings.observe_nodes(plan, has_changes=has_sudo and _has_changes(plan))
     findings = engine_run.current().state(SudoFindings)
     findings.settings |= plan.observed.sudo
-    findings.was_served = partial(sudo_logs.has_had_secrets, plan.previous)
+    findings.was_served = plan.previous.has_sent_secrets_to
     findings.has_recovery |= recovery.is_exempt(plan)
     return plan
 

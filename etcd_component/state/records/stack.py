@@ -7,6 +7,7 @@ from typing import Final, Self
 
 from etcd_component.model import Instance, Login, Node, resource_names
 from etcd_component.model.login import KnownMachine, Transport
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh.trust.history import History
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord
@@ -86,6 +87,45 @@ class StackRecord:
             for cluster in self.clusters.values()
             for name, each in cluster.instances.items()
         }
+
+    def has_sent_secrets_to(self, node: Node) -> bool:
+        """Return whether the state shows that a machine has had secrets, in any role.
+
+        The login does not matter. A claim proves nothing, because it precedes all steps with
+        secrets. The address of a lost machine may belong to a new one.
+        """
+        is_node = node.address in self._nodes_with_secrets
+        return is_node or not self._servers_with_secrets.isdisjoint(node.machine_keys)
+
+    @cached_property
+    def _nodes_with_secrets(self) -> frozenset[str]:
+        """The addresses of the members and monitors that have had secrets."""
+        members = (
+            each.address
+            for each in self.instances.values()
+            if not each.lost and (each.is_member or each.binary or each.pki)
+        )
+        monitors = (
+            resource_names.address_of_monitor(name)
+            for name, each in self.monitor.machines.items()
+            if not each.lost and each.files
+        )
+        return frozenset({*members, *monitors})
+
+    @cached_property
+    def _servers_with_secrets(self) -> frozenset[object]:
+        """The `Node.machine_keys` of the clients' servers that have had secrets."""
+        # An update records its servers when it starts, and delivers when it ends. So a first update
+        # that has failed has delivered nothing.
+        return frozenset(
+            key
+            for cluster in self.clusters.values()
+            if cluster.members and Operation.CREATE not in cluster.under_way
+            for delivery in cluster.deliveries.values()
+            for server in delivery.servers
+            if not server.login.obstacle
+            for key in server.machine_keys
+        )
 
     @property
     def known_machines(self) -> tuple[KnownMachine, ...]:

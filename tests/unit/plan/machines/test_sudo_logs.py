@@ -7,7 +7,6 @@ import pytest
 from etcd_component.model import Delivery, Monitor, Restore
 from etcd_component.observe.connections import sudo_settings
 from etcd_component.plan.checks import CheckStage, run_stages
-from etcd_component.plan.machines import sudo_logs
 from etcd_component.plan.observations import PatroniView, UploadTrial
 from etcd_component.remote_agent import sudo_probe
 from etcd_component.resources.engine import run
@@ -131,7 +130,7 @@ def test_neither_a_claim_nor_the_address_of_a_lost_machine_counts(fields):
     record = stack_of(after(3))
     first = replace(record.instances["etcd-1"], **fields)
     edited = edit_record(record, instances={**record.instances, "etcd-1": first})
-    had = [sudo_logs.has_had_secrets(each, node(FIRST)) for each in (record, edited)]
+    had = [each.has_sent_secrets_to(node(FIRST)) for each in (record, edited)]
     assert had == [True, False]
 
 
@@ -139,14 +138,14 @@ def test_a_recorded_server_has_had_none_after_an_obstacle_or_a_failed_first_upda
     server = node(OTHER)
     record = stack_of(state_after(recorded(with_server())))
     served = edit_record(record, deliveries={"main": Delivery((server,))})
-    assert sudo_logs.has_had_secrets(served, server)
+    assert served.has_sent_secrets_to(server)
     skipped = server.with_obstacle("it records", "exempt it")
     for state in (
         edit_record(served, deliveries={"main": Delivery((skipped,))}),
         edit_record(served, deliveries={"main": Delivery((skipped.with_new_login(server.login),))}),
         edit_record(served, under_way=frozenset({Operation.CREATE})),
     ):
-        assert not sudo_logs.has_had_secrets(state, server)
+        assert not state.has_sent_secrets_to(server)
 
 
 def test_a_recovery_warns_of_a_new_member_and_skips_a_new_server(site):
