@@ -13,7 +13,7 @@ stays ordinary. It rests on what was observed. The order of resources must not, 
 `ClusterPlan.may_recover`, which needs only the edit.
 
 The refusals that protect secrets and the state stop a whole update. They ask `is_exempt`, or
-`may_be_exempt` if they come before the machines are asked, and `is_bystander`.
+`may_be_exempt` if they come before the machines are asked, and `is_idle_component`.
 """
 
 from dataclasses import dataclass
@@ -79,7 +79,7 @@ def may_be_exempt(stack: StackPlan) -> bool:
     return stack.run.has_recovery or any(_may_have_fault(stack, plan) for plan in stack.clusters)
 
 
-def is_bystander(stack: StackPlan) -> bool:
+def is_idle_component(stack: StackPlan) -> bool:
     """Return whether nothing is asked of these clusters, while one of another review may recover.
 
     Each component of a program has its own review, and a refusal in any of them ends the update.

@@ -48,7 +48,7 @@ class PreviewLook:
         plans = (
             each
             for each in stack.clusters
-            if invalidations.may_wait(each)
+            if invalidations.may_wait_for_servers(each)
             and each.cluster.name not in stack.observed.servers
             and not each.may_recover
         )

@@ -51,7 +51,9 @@ def needs_inspection(plan: ClusterPlan) -> bool:
         for each in plan.client_needs
     )
     may_matter = (has_patroni and ends_login) or lockouts.are_predicted(plan)
-    return (may_matter and invalidations.may_wait(plan)) or bool(invalidations.find_all(plan))
+    return (may_matter and invalidations.may_wait_for_servers(plan)) or bool(
+        invalidations.find_all(plan)
+    )
 
 
 def refusals(stack: StackPlan) -> Iterator[Message]:

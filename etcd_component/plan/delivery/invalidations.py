@@ -42,7 +42,7 @@ class Invalidation:
     """The edit that creates the new credentials, as advice; empty if they exist."""
 
 
-def may_wait(plan: ClusterPlan) -> bool:
+def may_wait_for_servers(plan: ClusterPlan) -> bool:
     """Return whether the update may wait for the servers of clients.
 
     It may if it changes an existing cluster, and some client has `hosts`. With an expired CA, all
@@ -59,7 +59,7 @@ def find_all(plan: ClusterPlan) -> list[Invalidation]:
     """
     # An edit that skips steps of a CA rotation is refused by another check. New files on the
     # servers would not lift that refusal, so do not ask for them.
-    if not may_wait(plan) or ca_rotation.skips_steps(plan):
+    if not may_wait_for_servers(plan) or ca_rotation.skips_steps(plan):
         return []
     return [*_find_signer_change(plan), *_find_removed_cas(plan), *_find_revocations(plan)]
 

@@ -25,8 +25,8 @@ def refuse_unnamed(stack: StackPlan) -> Iterator[Message]:
             stored = text + ", so replace that key on the machines"
             remedy = "to keep it out, " + key.remedy()
             yield Message.warning("", text, remedy, afterwards=stored)
-    elif not recovery.is_bystander(stack):
-        # A bystander's steps keep their recorded login, or `resources.engine.transport` refuses.
+    elif not recovery.is_idle_component(stack):
+        # An idle component's steps keep their logins, or `resources.engine.transport` refuses.
         servers = [server.login for server in stack.configuration.servers]
         for key in unnamed_keys.find([*nodes, *servers]):
             yield Message.refusal("SSH login", key.exposure, key.remedy())

@@ -24,7 +24,8 @@ def refuse_omission(stack: StackPlan) -> Iterator[Message]:
         if not backup or backup.allows_plain or not stack.run.may_update(plan.cluster.name):
             continue
         if targets := backup.plain_offsite_targets:
-            goes_on = plan.restore or recovery.may_be_exempt(stack) or recovery.is_bystander(stack)
+            is_idle = recovery.is_idle_component(stack)
+            goes_on = plan.restore or recovery.may_be_exempt(stack) or is_idle
             is_warning = bool(goes_on) and not _begins_leak(plan, targets)
             yield _problem(plan, targets, is_warning=is_warning)
 

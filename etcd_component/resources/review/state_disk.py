@@ -15,7 +15,7 @@ def find_shortage(plan: StackPlan, run: EngineRun) -> StackPlan:
     """
     if not (run.state_files and plan.run.is_update):
         return plan
-    if run.copy_guard and state_room.may_wait(plan):
+    if run.copy_guard and state_room.may_stop_update(plan):
         run.copy_guard.require_copy()
     growth = state_room.growth(plan)
     shortage = room.find_shortage(run.state_files, room.FOR_AN_UPDATE, growth=growth)

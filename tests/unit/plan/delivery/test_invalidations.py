@@ -69,7 +69,7 @@ def test_the_end_of_a_login_needs_a_look_only_at_servers_of_patroni():
     assert not early_edits.needs_inspection(
         plan_for(used(clients=(PG, APP), **NEW_ROOT), clients=(PG, APP))
     )
-    assert not invalidations.may_wait(plan_for(used()))
+    assert not invalidations.may_wait_for_servers(plan_for(used()))
 
 
 @pytest.mark.parametrize("stage", [{"unfinished_destroy": True}, {"mode": Mode.ADOPT}])

@@ -35,12 +35,12 @@ def test_an_ordinary_update_is_refused_with_the_directory_and_the_fix():
     assert verdict(having_seen(stack, state_shortage=None)) == PASSED
     assert verdict(stack) == REFUSED
     assert str(*verdict(stack)[0]).endswith("at least 6 MiB, and repeat the command")
-    assert state_room.may_wait(stack)
+    assert state_room.may_stop_update(stack)
 
 
 def test_a_higher_quota_starts_only_to_end_an_alarm():
     assert verdict(update(QUOTA, ALARM)) == WARNED
-    assert not state_room.may_wait(update(QUOTA, ALARM))
+    assert not state_room.may_stop_update(update(QUOTA, ALARM))
     assert verdict(update(QUOTA, HEALTHY)) == REFUSED
 
 
