@@ -13,6 +13,7 @@ from yaml.loader import SafeLoader
 from yaml.nodes import MappingNode, Node, ScalarNode
 
 from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.values import pasted_text
 
 _MOST_REPEATED = 50_000
 """How many characters the aliases of a file may add to it."""
@@ -21,8 +22,14 @@ _CAUSES = {
     "character '\\t'": ("has a tab", "use spaces"),
     "another document": ("has a second YAML document", "delete that `---`"),
     "undefined alias": ("has an alias without an anchor", "quote a value that begins with `*`"),
-    "for the tag": ("has an unknown YAML tag", "quote a value that begins with `!`"),
-    "unhashable key": ("has a collection as a key", "fill in or quote any `{{ }}` there"),
+    "for the tag": (
+        "has an unknown YAML tag",
+        "write the value itself in place of a tag, or quote a password that begins with `!`",
+    ),
+    "unhashable key": (
+        "has a collection as a key",
+        "write the value itself in place of any `{{ }}`",
+    ),
     "recursion depth": ("is nested too deeply, or has an alias within its anchor", "flatten it"),
 }
 """The cause and the fix to report, by a phrase in PyYAML's error."""
@@ -37,7 +44,10 @@ def load(text: str, name: object, *, may_be_empty: bool = False) -> dict[str, An
     if value is None and may_be_empty:
         return {}
     if not isinstance(value, dict):
-        raise Refusal(f"{name} has no settings of the form `key: value`. Fix: correct or delete it")
+        raise Refusal(
+            describe_slip(text, name)
+            or f"{name} has no settings of the form `key: value`. Fix: correct or delete it"
+        )
     return value
 
 
@@ -60,16 +70,25 @@ def document(text: str, name: object) -> Any:
         mark = getattr(error, "problem_mark", None)
         at = mark.index if mark else getattr(error, "position", None)
         place = "" if at is None else f" near line {line_number(text, at)}"
-        cause, fix = _cause(error)
+        known = _cause(error)
+        if not known and (slip := describe_slip(text, name)):
+            raise Refusal(slip) from None
+        cause, fix = known or ("is not valid YAML", "correct it")
         raise Refusal(f"{name} {cause}{place}. Fix: {fix}") from None
 
 
-def _cause(error: Exception) -> tuple[str, str]:
+def describe_slip(text: str, name: object) -> str:
+    """Describe a paste mistake or a merge conflict in a file, with the fix; empty if none."""
+    slip = pasted_text.find_in_yaml(text)
+    return f"{name} has {slip.what} in line {slip.line}. Fix: {slip.fix}" if slip else ""
+
+
+def _cause(error: Exception) -> tuple[str, str] | None:
     if isinstance(error, ValueError):
         return "has a value that YAML takes for an invalid date or number", "quote it"
     problem = str(getattr(error, "problem", error))
     known = (cause for words, cause in _CAUSES.items() if words in problem)
-    return next(known, ("is not valid YAML", "correct it"))
+    return next(known, None)
 
 
 @functools.cache

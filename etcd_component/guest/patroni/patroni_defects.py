@@ -18,7 +18,7 @@ def describe_first(found: ProgramConfiguration, keys: str) -> str:
         *_find_unusable_etcd_settings(found),
         *_find_missing_settings(found, keys),
     ]
-    return next(iter(defects), "")
+    return found.with_slips(next(iter(defects), ""))
 
 
 def find_unusable_names(found: ProgramConfiguration, keys: str) -> Iterator[str]:
@@ -46,9 +46,12 @@ def _suggest_value(found: ProgramConfiguration, key: str, keys: str) -> str:
 
 
 def _describe_unquoted(found: ProgramConfiguration, key: str) -> str:
+    fix = f"quote `{key}` in {_source(found, key)}"
+    if key != "password" and isinstance(found.value_of(key), (list, dict)):
+        fix = f"write a single value for `{key}` in {_source(found, key)}, without brackets"
     return (
         f"{found.installation.title} cannot use a `{key}` that YAML does not read as a string."
-        f" Fix: quote `{key}` in {_source(found, key)}"
+        f" Fix: {fix}"
     )
 
 

@@ -136,6 +136,14 @@ class ProgramConfiguration(NamedTuple):
             key = vip_settings.find_spelling(self.texts[Path(source)], key)
         return f"`{key}` in {source}"
 
+    def with_slips(self, problem: str) -> str:
+        """Add to a problem the paste mistakes in the program's files, which may be its cause.
+
+        The program reads such a file without an error, so a mistake alone is no problem.
+        """
+        slips = (yaml_load.describe_slip(text, path) for path, text in self.texts.items())
+        return problem and ". Also, ".join([problem, *filter(None, slips)])
+
     def reads(self, file: Path) -> bool:
         """Return whether the program reads this file, directly or through a link."""
         return any(safe_files.is_same(path, file) for path in self.texts)

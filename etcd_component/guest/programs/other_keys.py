@@ -9,6 +9,7 @@ from etcd_component.guest.patroni.patroni_variables import CITUS
 from etcd_component.guest.programs import configuration
 from etcd_component.guest.programs.configuration import ProgramConfiguration
 from etcd_component.guest.vip_manager.vip_settings import TRIGGER
+from etcd_component.shared.values import pasted_text
 
 
 def describe(found: ProgramConfiguration, keys: str) -> str:
@@ -66,4 +67,5 @@ def _describe_setting(found: ProgramConfiguration, key: str) -> str:
     if not found.source_of(key):
         return f"{found.locate(key)} is not set"
     value = json.dumps(str(found.value_of(key)), ensure_ascii=False)
-    return f"{found.locate(key)} is {value}"
+    slip = pasted_text.find_in_value(str(found.value_of(key)))
+    return f"{found.locate(key)} is {value}" + (f", with {slip.what}" if slip else "")

@@ -55,7 +55,7 @@ def take(request: DeliveryRequest) -> ProgramSurvey:
 
 
 def _with_conflict(found: ProgramConfiguration, problem: str) -> str:
-    return problem + f". Also, {found.conflict}" if found.conflict else problem
+    return found.with_slips(problem + f". Also, {found.conflict}" if found.conflict else problem)
 
 
 def named_file(request: DeliveryRequest, found: ProgramConfiguration) -> Path | None:
@@ -71,6 +71,11 @@ def _find_exclusion(request: DeliveryRequest, found: ProgramConfiguration) -> Le
     ):
         problem = mounts.advice(installation.title, unseen, is_patroni=found.is_patroni)
         return LeftAlone(installation, found, problem, is_foreign=True)
+    if found.dcs == PATRONI:
+        # This vip-manager asks Patroni's REST API, so its `trigger-key` is a path and not a key.
+        problem = identity.other_dcs_problem(request, found)
+        is_other = not identity.has_scope(request, found)
+        return LeftAlone(installation, found, problem, is_foreign=True, has_other_scope=is_other)
     if problem := vip_packages.advise_on_sample(found, request.keys):
         return LeftAlone(installation, found, problem, is_foreign=True, has_other_scope=True)
     if not identity.has_scope(request, found):

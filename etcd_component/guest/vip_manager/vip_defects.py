@@ -9,6 +9,7 @@ from pathlib import Path
 
 from etcd_component.guest.programs.configuration import ProgramConfiguration
 from etcd_component.guest.vip_manager.vip_settings import ADDRESS, TRIGGER
+from etcd_component.shared.values import pasted_text
 
 
 def describe(found: ProgramConfiguration, trigger_key: str) -> str:
@@ -19,7 +20,7 @@ def describe(found: ProgramConfiguration, trigger_key: str) -> str:
     if found.is_patroni:
         return ""
     defects = [*_find_missing(found), *_find_invalid(found), *_find_other_key(found, trigger_key)]
-    return "; ".join(defects)
+    return found.with_slips("; ".join(defects))
 
 
 def _find_missing(found: ProgramConfiguration) -> Iterator[str]:
@@ -38,7 +39,9 @@ def _find_invalid(found: ProgramConfiguration) -> Iterator[str]:
         "interface": (_is_interface, "the name of a network interface, such as eth0"),
     }
     for key, (is_valid, expected) in rules.items():
-        if key in found.values and not is_valid(str(found.values[key])):
+        if slip := pasted_text.find_in_value(str(found.values.get(key))):
+            yield f"{found.locate(key)} has {slip.what}. Fix: {slip.fix}"
+        elif key in found.values and not is_valid(str(found.values[key])):
             state = "an empty" if found.values[key] == "" else "an invalid"
             yield (
                 f"{found.installation.title} cannot start with {state} `{key}`."

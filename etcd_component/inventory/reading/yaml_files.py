@@ -2,7 +2,7 @@
 
 import re
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import yaml
 
@@ -11,13 +11,8 @@ from etcd_component.inventory.reading import yaml_nodes
 from etcd_component.inventory.reading.limits import MAX_BYTES, SPLIT, Budget
 from etcd_component.inventory.values import kind
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from etcd_component.shared.values import pasted_text
 from etcd_component.text import input_text
-
-_ODD_SPACE: Final = re.compile(
-    r"^ *(?:[\w.-]+:)?([\xa0\u2000-\u200b\u202f\u2060\u3000])", re.MULTILINE
-)
-"""An unusual space before a key or after its colon, as pasted from web pages and chats."""
-_CONFLICT: Final = re.compile(r"^<{7} ", re.MULTILINE)
 
 
 def read_text(path: Path, errors: str = "strict") -> str:
@@ -79,7 +74,8 @@ def parse_mapping(
         raise _damage_error(path, content) or file_error(path, problem, f"write {example}")
     # YAML reads a line that is indented with unusual spaces as a top-level key, without an error.
     # So look for such keys, and report the character.
-    if any(map(_ODD_SPACE.match, value or ())) and (damage := _damage_error(path, content)):
+    has_odd_key = any(map(pasted_text.ODD_SPACE.match, value or ()))
+    if has_odd_key and (damage := _damage_error(path, content)):
         raise damage
     duplicates = [
         ConfigurationError(
@@ -95,16 +91,8 @@ def parse_mapping(
 
 def _damage_error(path: Path, content: str) -> InvalidInventory | None:
     """Return an error for a merge conflict or a paste mistake, which the parser would not name."""
-    if found := _CONFLICT.search(content):
-        problem, fix = "it has the markers of a merge conflict", "resolve the conflict"
-    elif found := re.search("^```", content, re.MULTILINE):
-        problem, fix = "it has the ``` of a Markdown code block", "delete these lines"
-    elif found := _ODD_SPACE.search(content):
-        problem = f"it has the invisible character U+{ord(found[1]):04X}, as pasted text may"
-        fix = "replace all of them with ordinary spaces"
-    else:
-        return None
-    return file_error(path, problem, fix, content.count("\n", 0, found.start()) + 1)
+    slip = pasted_text.find_in_yaml(content)
+    return file_error(path, f"it has {slip.what}", slip.fix, slip.line) if slip else None
 
 
 def syntax_error(path: Path, content: str, error: yaml.YAMLError) -> InvalidInventory:

@@ -154,3 +154,44 @@ def test_an_environment_file_is_read_as_systemd_does(server):
         f"Id=a\nEnvironmentFiles={file} (ignore_errors=no)\nUnsetEnvironment=G"
     )
     assert unit.environment == {"B": 'a"b"  c', "C": "a,b", "D": "x\nE=$y", "F": "\\$"}
+
+
+@pytest.mark.parametrize(
+    ("text", "line"),
+    [
+        ("scope: main\nnamespace: /pg/\nname:\xa0db-1\npostgresql:\n  data_dir: /a\n", 3),
+        ("scope:\xa0main\nnamespace:\xa0/pg/\nname:\xa0db-1\n", 1),
+        ("scope: main\n\xa0namespace: /pg/\nname: db-1\n", 2),
+        ("scope: main\xa0\nnamespace: /pg/\nname: db-1\n", 1),
+    ],
+)
+def test_a_no_break_space_is_named_with_its_line(server, etcd, text, line):
+    file = server.write("patroni/db-1.yml", text)
+    server.install(file)
+    (program,) = server.visit(etcd.bundle(), config=file).programs
+    assert re.search(rf"no-break space.* line {line}\b.*ordinary spaces", program.problem)
+    assert file.read_text() == text
+    file.write_text(text.replace("\n\xa0", "\n").replace("\xa0", " "))
+    assert connected(server.visit(etcd.bundle(), config=file)).prefix == "/pg/main/"
+
+
+def test_a_no_break_space_that_does_no_harm_is_no_obstacle(server, etcd):
+    file = installed(server, etcd, "tags:\n\xa0\xa0mine: 1\n")
+    connected(server.visit(etcd.bundle(), config=file))
+
+
+@pytest.mark.parametrize(
+    ("line", "said"),
+    [
+        ("scope: \u201cmain\u201d", "typographic quotes"),
+        ("scope: pg\u2013main", "en dash"),
+        ("scope: {{ scope }}", "Fix: write the value itself"),
+        ("scope: !ENV SCOPE", "Fix: write the value itself"),
+        ("scope: [main]", "Fix: write a single value"),
+        ("<<<<<<< HEAD\nscope: main", "merge conflict"),
+    ],
+)
+def test_the_advice_on_a_scope_does_not_keep_the_slip(server, etcd, line, said):
+    file = server.write("patroni/db-1.yml", f"{OWN}namespace: /pg/\n{line}\n")
+    server.install(file)
+    assert said in server.visit(etcd.bundle(), config=file).programs[0].problem

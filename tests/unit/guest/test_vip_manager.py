@@ -157,3 +157,18 @@ def test_the_copy_of_release_0_7_still_tells_the_time_of_its_edit(server, bundle
     assert connected(server.visit(bundle)).needs_restart
     server.start()
     assert not connected(server.visit(bundle)).needs_restart
+
+
+@pytest.mark.parametrize("more", ["", "dcs-endpoints: [http://127.0.0.1:8008/]\n"])
+def test_one_that_asks_patroni_needs_no_etcd_whatever_its_key(server, bundle, more):
+    text = f"dcs-type: patroni\ntrigger-key: /leader\ntrigger-value: 200\n{more}"
+    file = installed(server, text)
+    (program,) = server.visit(bundle).programs
+    assert "needs no etcd" in program.problem
+    assert "trigger-key" not in program.problem
+    assert file.read_text() == text
+
+
+def test_typographic_quotes_in_the_interface_are_named(server, bundle):
+    installed(server, "interface: \u201ceth0\u201d\n", VIP_INTERFACE="")
+    assert "typographic quotes" in server.visit(bundle).programs[0].problem

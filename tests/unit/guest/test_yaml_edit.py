@@ -76,7 +76,7 @@ def nested_aliases(form):
         ("a: !!int hidden\n", "invalid date or number"),
         ("a: *hidden\n", "alias without an anchor near line 1"),
         ("a: !hidden\n", "unknown YAML tag"),
-        ("a: {{ hidden }}\n", "fill in or quote"),
+        ("a: {{ hidden }}\n", "the value itself"),
         ("a:\n\tb: hidden\n", "a tab near line 2"),
         ("a: hidden\n---\n", "second YAML document near line 2"),
         ("a: 1\nb: hidden\x1b\n", "control character near line 2"),
