@@ -2,7 +2,7 @@
 # sh -c "$(cat launcher.sh)" etcd-ssh NAME=VALUE... LINE
 #
 # Runs a command line on a machine through the system's ssh, with the configuration of the person who runs it.
-# The state records this text with every step that has a `delete`, and a plain `pulumi destroy` runs it from there,
+# The state records this text with every step that a destroy runs, and a plain `pulumi destroy` runs it from there,
 # so it needs no other file of this project. The other steps source it; see launcher_stub.py. Both get it without
 # indentation, and without the lines that hold only a comment.
 #

@@ -1,9 +1,9 @@
 """A short script (the stub) that loads the launcher, so that the state need not hold a copy.
 
-The launcher is the shell script around `ssh` that runs a step, which is one command on a machine. A
-step without a `delete` command runs only while the Pulumi program runs. The program can therefore
-write the launcher into the user's private directory, and the step records only the stub. The file
-is named by its hash, so that different releases can run at the same time.
+The launcher is the shell script around `ssh` that runs a step, which is one command on a machine.
+Unless a destroy runs its `delete` command, a step runs only while the Pulumi program runs. The
+program can therefore write the launcher into the user's private directory, and the step records
+only the stub. The file is named by its hash, so that different releases can run at the same time.
 """
 
 import hashlib
@@ -22,20 +22,25 @@ fail() {{ echo "$0: $1" >&2; exit 255; }}
 _own=/tmp/etcd-ssh-$(id -u)
 _file=$_own/{file}
 [ -O "$_own" ] && [ ! -L "$_own" ] && [ -O "$_file" ] ||
-fail "$_file is missing or belongs to another user; repeat the update"
+fail "$_file is missing or not yours; repeat the update, or the destroy with --run-program"
 . "$_file"
 """
 _FILE: Final = re.compile(r"launcher-[0-9a-f]{16}")
 """The name of the file in the stub of any release."""
 
 
-def for_step(*, has_delete: bool) -> str:
+def for_step(*, runs_in_destroy: bool) -> str:
     """Return the script that a step records: the launcher, or a stub that sources it.
 
-    A step with a `delete` gets the whole launcher, because a deletion may run without the program.
+    A step whose `delete` runs in a destroy gets the whole launcher, as a destroy runs no program.
     """
     script = launcher.script()
-    return script if has_delete else _STUB.format(file=_file_name(script.encode()))
+    return script if runs_in_destroy else _STUB.format(file=_file_name(script.encode()))
+
+
+def is_stub(recorded: str) -> bool:
+    """Return whether a step's script is the stub of any release, and not a whole launcher."""
+    return bool(_FILE.search(recorded))
 
 
 def install_launcher(recorded: str) -> None:

@@ -28,6 +28,7 @@ _REMOTE_COPY: Final = "command:remote:CopyToRemote"
 _LIMITS: Final = {"dialErrorLimit": DIAL_ATTEMPTS, "perDialTimeout": DIAL_SECONDS}
 _BY_INPUT: Final = "propertyDependencies"
 _HIDDEN: Final = f"interpreter[{launcher.SCRIPT_INDEX}]"
+_REMOVES_ACCESS: Final = re.compile(" drop-(role|user) --cluster ")
 
 SCRIPTS: Final = ("create", "update", "delete")
 CONNECTION: Final = "connection"
@@ -111,9 +112,18 @@ def launcher_text(inputs: Mapping[str, Any]) -> str:
     return reveal(inputs["interpreter"])[launcher.SCRIPT_INDEX] if _arguments(inputs) else ""
 
 
+def runs_in_destroy(delete: str) -> bool:
+    """Return whether the destroy of a whole stack may run a step's delete script.
+
+    It skips those of users and roles, which are deleted with the step that enables authentication.
+    """
+    return bool(delete) and not _REMOVES_ACCESS.search(delete)
+
+
 def login_for_deletion(inputs: Mapping[str, Any], login: Login) -> Login:
     """Return a step's login as its deletion would use it, with the recorded launcher."""
-    return sudo_password.as_recorded(login, launcher_text(inputs))
+    script = launcher_text(inputs)
+    return login if launcher_stub.is_stub(script) else sudo_password.as_recorded(login, script)
 
 
 def readable_login(
@@ -178,7 +188,8 @@ def write_launcher(resource: Mapping[str, Any]) -> bool:
     sides = properties_with_login(resource)
     # Look for `delete` on both sides: `editing.skip_uninstalls` removes it from the outputs, and
     # may restore it later.
-    script = launcher_stub.for_step(has_delete=any("delete" in each for each in sides))
+    deletes = (str(reveal(each["delete"])) for each in sides if "delete" in each)
+    script = launcher_stub.for_step(runs_in_destroy=any(map(runs_in_destroy, deletes)))
     outdated = [each for each in sides if launcher_text(each) not in {"", script}]
     for properties in outdated:
         recorded = properties["interpreter"]

@@ -9,6 +9,7 @@ import pytest
 from etcd_component.manual import topics
 from etcd_component.ssh import launcher
 from etcd_component.state import editing
+from etcd_component.state.steps import runs_in_destroy
 from tests.unit.helpers.state.transports import steps_of
 
 STATE = Path(__file__).parents[1] / "released/0.7/state.json"
@@ -18,7 +19,8 @@ def test_the_sizes_are_those_of_a_real_state_with_todays_launcher():
     state, script = json.loads(STATE.read_text()), json.dumps(launcher.script())
     editing.rewrite_launchers(state["deployment"])
     whole = json.dumps(state)
-    steps = sum("delete" in each["inputs"] for each in steps_of(state).values())
+    deletes = (each["inputs"].get("delete", "") for each in steps_of(state).values())
+    steps = sum(map(runs_in_destroy, deletes))
     rest = len(whole.replace(script, ""))
     text = topics.find("benchmarks/the-script-in-the-state").text
     figures = [*map(float, re.findall(r"([\d.]+)\s(?:KiB|steps|MiB)", text))]

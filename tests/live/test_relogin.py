@@ -16,7 +16,7 @@ __all__ = ["person"]
 
 pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
 
-CURRENT = {launcher.script(), launcher_stub.for_step(has_delete=False)}
+CURRENT = {launcher.script(), launcher_stub.for_step(runs_in_destroy=False)}
 
 
 def launchers(stack):

@@ -7,6 +7,9 @@ by path, so the files are put into the launcher's directory.
 
 import hashlib
 import secrets
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 import pulumi
@@ -53,14 +56,31 @@ def offer_launcher(step: str, *scripts: str) -> None:
     `scripts` are those with which the step may run. The file is checked just before the step,
     because /tmp may be cleaned during a long update.
     """
-
-    def install() -> None:
-        with sdk.as_run_error(), launcher.using_own_directory():
-            for script in scripts:
-                launcher_stub.install_launcher(script)
-
     if not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
-        interceptor.before_request(step, install)
+        interceptor.before_request(step, partial(_install_launchers, scripts))
+
+
+def offer_launcher_to_deletions(stubs: Collection[str]) -> None:
+    """Install the launcher file for the stubs of steps that Pulumi may delete. Raises RunError.
+
+    That is done at once, because a replacement deletes early, and because the plugin for other
+    languages is not told when the deletions begin. A Python program checks the file again then.
+    """
+
+    @contextmanager
+    def installed() -> Iterator[None]:
+        _install_launchers(stubs)
+        yield
+
+    if stubs and not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
+        _install_launchers(stubs)
+        interceptor.around_deletions(installed)
+
+
+def _install_launchers(scripts: Iterable[str]) -> None:
+    with sdk.as_run_error(), launcher.using_own_directory():
+        for script in scripts:
+            launcher_stub.install_launcher(script)
 
 
 def link(source: str, name: str) -> None:

@@ -30,8 +30,10 @@ def stash(
         # The value was configured, or release 0.2 generated it. No key is needed, because the
         # recorded value replaces the one made from these zero bytes.
         return persist_value(name, make(pulumi.Output.from_input(bytes(32))), opts=opts)
-    unprotected = opts.merge(pulumi.ResourceOptions(protect=False))
-    key = tls.PrivateKey(name, algorithm="ECDSA", ecdsa_curve="P256", opts=unprotected)
+    # The key signs nothing. P224 has enough random bits, and takes the least room in the state,
+    # because it has no form for OpenSSH. The keys of releases up to 0.10 keep their curve.
+    own = opts.merge(pulumi.ResourceOptions(protect=False, ignore_changes=["ecdsaCurve"]))
+    key = tls.PrivateKey(name, algorithm="ECDSA", ecdsa_curve="P224", opts=own)
     random = key.private_key_pem.apply(lambda pem: hashlib.sha256(f"{name}{pem}".encode()).digest())
     # A destroy that is refused still deletes the resources that nothing depends on. So keep the
     # dependency on the key even after the value is recorded.

@@ -43,7 +43,7 @@ from etcd_component.resources.engine.transport import (
 from etcd_component.ssh import Login, launcher_stub
 from etcd_component.ssh.settings import own_values
 from etcd_component.state.former_inputs import CommandInputs, FormerInputs, UploadInputs
-from etcd_component.state.steps import SCRIPTS
+from etcd_component.state.steps import SCRIPTS, runs_in_destroy
 from etcd_component.state.values import has_ciphertext, replace_secrets, reveal
 
 
@@ -90,6 +90,12 @@ def is_stashed_without_key(name: str) -> bool:
     """Return whether a Stash has a recorded value, but no private key of the same name."""
     former = _former_inputs()
     return bool(former.stashes.get(name)) and name not in former.keys
+
+
+def stubs_of_deletions() -> set[str]:
+    """Return the stubs that the state records for Commands with a delete script."""
+    scripts = {each.launcher for each in _former_inputs().commands.values() if each.delete}
+    return set(filter(launcher_stub.is_stub, scripts))
 
 
 def clock_reading(name: str, *, again: bool) -> tuple[int, str]:
@@ -210,10 +216,16 @@ class RerunTriggers:
         from a file. Return None if this release would have recorded the same script.
         """
         before = self._inputs.commands.get(name) or self._inputs.uploads.get(name)
-        has_delete = isinstance(before, CommandInputs) and bool(before.delete)
-        if before is None or before.launcher in {"", launcher_stub.for_step(has_delete=has_delete)}:
+        is_whole = isinstance(before, CommandInputs) and runs_in_destroy(before.delete)
+        current = launcher_stub.for_step(runs_in_destroy=is_whole)
+        if before is None or before.launcher in {"", current}:
             return None
         return ordering.without_dependencies(is_unchanged()), before.launcher
+
+    def has_stub(self, name: str) -> bool:
+        """Return whether the state records a stub for a Command, and not a whole launcher."""
+        before = self._inputs.commands.get(name)
+        return before is not None and launcher_stub.is_stub(before.launcher)
 
     def is_unchanged(
         self, name: str, scripts: Scripts, stdin: pulumi.Input[str] | None, ignored: Sequence[str]

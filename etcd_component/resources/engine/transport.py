@@ -89,17 +89,21 @@ def command(  # noqa: PLR0913 - one for each input of a step
     create: pulumi.Input[str] | None,
     update: pulumi.Input[str] | None,
     delete: pulumi.Input[str] | None,
+    runs_in_destroy: bool,
     stdin: pulumi.Input[str] | None,
     triggers: list[str] | None,
     logging: pulumi.Input[Any] | None,
     opts: pulumi.ResourceOptions,
 ) -> StepCommand:
-    """Register a step that runs these scripts on a machine."""
+    """Register a step that runs these scripts on a machine.
+
+    `runs_in_destroy` says whether the destroy of a whole stack may run `delete`.
+    """
     texts = {"create": create, "update": update, "delete": delete, "stdin": stdin}
     inputs = {key: placeholders.mask_derived(route.login.host, text) for key, text in texts.items()}
     inputs |= {"triggers": triggers, "logging": logging}
     if route.login.uses_openssh:
-        script = _script(name, route, has_delete=delete is not None)
+        script = _script(name, route, runs_in_destroy=runs_in_destroy)
         return _register_local_command(name, _interpreter(route, script), opts, **inputs)
     connection = _route_connection(route)
     return remote.Command(
@@ -132,7 +136,7 @@ def upload(
         )
     sha256, sudo = local_files.offer_file(source), _from_login(route, lambda login: login.sudo)
     create = pulumi.Output.all(path, sudo).apply(lambda it: receive(it[0], sha256, sudo=it[1]))
-    script = _script(name, route, has_delete=False)
+    script = _script(name, route, runs_in_destroy=False)
     program = [*_interpreter(route, script, upload=sha256), pulumi.Output.concat("target=", path)]
     return _register_local_command(name, program, opts, create=create, triggers=triggers)
 
@@ -140,7 +144,7 @@ def upload(
 def frozen_upload(name: str, login: Login, opts: pulumi.ResourceOptions) -> pulumi.CustomResource:
     """Register an upload that is in the state already, with `opts` that ignore all changes."""
     if login.uses_openssh:
-        stub = launcher_stub.for_step(has_delete=False)
+        stub = launcher_stub.for_step(runs_in_destroy=False)
         program = _interpreter(Route(login), stub, upload=launcher.NO_FILE, target="")
         return _register_local_command(name, program, opts)
     return remote.CopyToRemote(
@@ -161,12 +165,12 @@ def _register_local_command(
     )
 
 
-def _script(name: str, route: Route, *, has_delete: bool) -> pulumi.Input[str]:
+def _script(name: str, route: Route, *, runs_in_destroy: bool) -> pulumi.Input[str]:
     """Return the launcher or stub that a step records.
 
     For a stub, also arrange that the launcher's file is installed before the step runs.
     """
-    current = launcher_stub.for_step(has_delete=has_delete)
+    current = launcher_stub.for_step(runs_in_destroy=runs_in_destroy)
     if route.launcher is None:
         local_files.offer_launcher(name, current)
         return current

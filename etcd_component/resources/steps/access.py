@@ -16,7 +16,7 @@ import pulumi
 from etcd_component.model import Role, User, resource_names
 from etcd_component.render import access
 from etcd_component.resources import sdk
-from etcd_component.resources.engine import random_values
+from etcd_component.resources.engine import local_files, ordering, random_values, rerun_triggers
 from etcd_component.resources.guards import hold
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance.steps import Steps
@@ -37,24 +37,34 @@ def enable_authentication(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.
         remaining += (("--user", user.name) for user in cluster.all_users)
     return steps.machine.run(
         resource_names.authentication(cluster.name),
-        create=_command(steps, "access", *remaining),
+        create=_command(steps, "access", *remaining, counters=_counters(steps)),
         stdin=steps.context.root.logins,
         opts=opts,
     )
 
 
-def _command(steps: Steps, subcommand: str, *options: str | Sequence[str]) -> pulumi.Output[str]:
+def _counters(steps: Steps) -> list[tuple[str, str]]:
+    """Return the repair and restore counters as options, so that a higher one runs a step again.
+
+    A restored cluster needs that, because it has the users and passwords of the backup.
+    """
+    numbers = [("--repair", steps.model.repair), ("--restored", steps.context.plan.restore_number)]
+    return [(flag, str(number)) for flag, number in numbers if number]
+
+
+def _command(
+    steps: Steps,
+    subcommand: str,
+    *options: str | Sequence[str],
+    counters: Sequence[tuple[str, str]] = (),
+) -> pulumi.Output[str]:
     """Return a command line for the agent on the first voter."""
     context, first, machine = steps.context, steps.model, steps.machine
     # Use `--instance`, because `--name` names the role or user here.
     subject = ("--cluster", first.cluster, "--instance", first.name, "--owner")
-    # Add the repair and restore counters, so that a higher value runs the step again. A restored
-    # cluster needs that, because it has the users and passwords of the backup.
-    numbers = [("--repair", first.repair), ("--restored", context.plan.restore_number)]
-    raised = [(flag, str(number)) for flag, number in numbers if number]
     off = [] if context.cluster.settings.requires_login else ["--auth-off"]
     return context.owner.apply(
-        lambda owner: machine.agent_line(subcommand, (*subject, owner), *raised, *off, *options)
+        lambda owner: machine.agent_line(subcommand, (*subject, owner), *counters, *off, *options)
     )
 
 
@@ -64,6 +74,9 @@ class DeclaredAccess:
     The official provider keeps each Command's SSH connection open until the run ends, so a Command
     per user would need a session each. Each role and user still has a Command of its own, which
     connects only when it is deleted.
+
+    Pulumi saves the whole state twice for each Command that changes. So the Command of a role or
+    user records only the stub, and has no input that its deletion does not need, such as a counter.
     """
 
     passwords: dict[str, pulumi.Output[str]]
@@ -94,9 +107,11 @@ class DeclaredAccess:
         """
         cluster = steps.cluster
         self._steps, self.enabled = steps, enabled
+        self._root_logins = ordering.without_dependencies(steps.context.root.logins)
         self._opts = pulumi.ResourceOptions.merge(
             opts, pulumi.ResourceOptions(depends_on=[first, enabled], deleted_with=enabled)
         )
+        local_files.offer_launcher_to_deletions(rerun_triggers.stubs_of_deletions())
         self.passwords = {}
         self.done = []
         self.desired_passwords = passwords
@@ -123,7 +138,10 @@ class DeclaredAccess:
         input, where the agent ignores it.
         """
         delete = _command(self._steps, f"drop-{kind}", ("--name", name))
-        self._run(f"{kind}-{name}", content, delete=delete)
+        # `enabled` already depends on the stack's ID and root's password. Each dependency that is
+        # repeated here would add a URN or two to the state.
+        stdin = pulumi.Output.concat(self._root_logins, content)
+        self._run(f"{kind}-{name}", stdin, delete=ordering.without_dependencies(delete))
 
     def _retire_held(self) -> bool:
         """Disarm the deletions of held users and roles that would run on a previous first voter.
@@ -156,13 +174,16 @@ class DeclaredAccess:
             password.apply(functools.partial(login_line, name))
             for name, password in passwords.items()
         ]
-        create = _command(self._steps, "declare", *remove, *options)
-        return self._run("declared", *logins, create=create)
+        counters = _counters(self._steps)
+        create = _command(self._steps, "declare", *remove, *options, counters=counters)
+        stdin = pulumi.Output.concat(self._steps.context.root.logins, *logins)
+        return self._run("declared", stdin, create=create)
 
     def _run(
         self,
         name: str,
-        *lines: pulumi.Input[str],
+        stdin: pulumi.Output[str],
+        *,
         create: pulumi.Output[str] | None = None,
         delete: pulumi.Output[str] | None = None,
     ) -> pulumi.Resource:
@@ -174,7 +195,6 @@ class DeclaredAccess:
         )
         steps, held = self._steps, self._steps.plan.delivery.hold
         name = f"{steps.cluster.name}-{name}"
-        stdin = pulumi.Output.concat(steps.context.root.logins, *lines)
         if create is not None and (held.users or held.roles):
             after = after.merge(
                 hold.place_before(
@@ -187,11 +207,16 @@ class DeclaredAccess:
                     even_if_idle=self._deletes_held,
                 )
             )
+        # Releases up to 0.10 recorded the whole launcher for each role and user. Replacing it with
+        # the stub runs nothing, but takes time, which a recovery does not have.
+        shrinks = create is None and not steps.machine.reruns.has_stub(name)
         command = steps.machine.run(
             name,
             create=create,
             delete=delete,
             stdin=stdin,
+            runs_in_destroy=False,
+            keep_launcher=steps.context.plan.may_recover or not shrinks,
             opts=pulumi.ResourceOptions.merge(self._opts, after),
         )
         self.done.append(command)

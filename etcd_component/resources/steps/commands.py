@@ -136,7 +136,9 @@ class Machine:
         update: pulumi.Input[str] | None = None,
         delete: pulumi.Input[str] | None = None,
         stdin: pulumi.Input[str] | None = None,
+        runs_in_destroy: bool = True,
         keep_login: pulumi.Input[bool] = True,
+        keep_launcher: bool = True,
         again: pulumi.Output[bool] | None = None,
         machine: str | None = None,
     ) -> StepCommand:
@@ -152,7 +154,9 @@ class Machine:
             update: The script for a change of any input. By default, `create` runs again.
             delete: The script for its deletion.
             stdin: The standard input of all three scripts. Secrets belong here.
+            runs_in_destroy: Whether the destroy of a whole stack may run `delete`.
             keep_login: Whether to keep the recorded login, and run nothing, if only that differs.
+            keep_launcher: The same for the recorded launcher or stub.
             again: Whether to run even if no input has changed.
             machine: An identifier of the machine. If it changes, `delete` runs on the previous
                 machine, and then `create` on the new one.
@@ -172,18 +176,22 @@ class Machine:
             keeps, recorded, scripts = other
             kept = keeps, recorded
         opts = opts.merge(lost_connections.explain_on_error(name, self.address, self.login.port))
-        opts = opts.merge(node_warnings.hooks()).merge(step_log.hooks())
+        opts = opts.merge(step_log.hooks())
+        if create is not None or update is not None:
+            opts = opts.merge(node_warnings.hooks())
         opts = self._wait_for_connection(opts, will_run)
         logging: pulumi.Input[Any] = self.reruns.logging(name)
         if again is not None:
             logging = again.apply(lambda runs: self.reruns.logging(name, again=runs))
         is_unchanged = partial(self.reruns.is_unchanged, name, scripts, stdin, ignored)
+        launcher = self.reruns.kept_launcher(name, is_unchanged) if keep_launcher else None
         command = transport.command(
             name,
-            Route(self.login, kept, self.reruns.kept_launcher(name, is_unchanged)),
+            Route(self.login, kept, launcher),
             create=scripts.create,
             update=scripts.update,
             delete=scripts.delete,
+            runs_in_destroy=runs_in_destroy and scripts.delete is not None,
             stdin=stdin,
             triggers=None if machine is None else [machine],
             logging=logging,

@@ -19,7 +19,7 @@ def own(tmp_path, monkeypatch):
 def install(own, monkeypatch):
     def as_release(script):
         monkeypatch.setattr(launcher, "script", lambda: script)
-        stub = launcher_stub.for_step(has_delete=False)
+        stub = launcher_stub.for_step(runs_in_destroy=False)
         launcher_stub.install_launcher(stub)
         return stub.replace("=/tmp/", f"={own.parent}/")
 
@@ -51,7 +51,7 @@ def test_an_earlier_stub_gets_the_current_launcher_only_if_its_own_is_gone(insta
 
 
 def test_the_whole_launcher_needs_no_file(own):
-    launcher_stub.install_launcher(launcher_stub.for_step(has_delete=True))
+    launcher_stub.install_launcher(launcher_stub.for_step(runs_in_destroy=True))
     assert [*own.iterdir()] == []
 
 

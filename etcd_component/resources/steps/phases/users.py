@@ -21,7 +21,7 @@ class GrantedAccess:
     users_exist: pulumi.Output[Any]
     """An Output that resolves after the steps that create the roles and users."""
     steps: Sequence[pulumi.Resource]
-    """All steps of the phase."""
+    """The steps of the phase that run a command, and the records that follow them."""
 
 
 def grant_access(
@@ -37,6 +37,8 @@ def grant_access(
     opts = child.merge(pulumi.ResourceOptions(depends_on=[*nodes.removals, *members.steps]))
     enabled = access.enable_authentication(steps, ordering.after(restored, opts))
     declared = access.DeclaredAccess(steps, members.joins[first], enabled, passwords, child)
-    users_exist = pulumi.Output.all(*(command.urn for command in declared.done))
+    # The last Command depends on all others, so later steps need not record each of them.
+    last = declared.done[-1:]
+    users_exist = pulumi.Output.all(*(command.urn for command in last))
     recorded = adoption.record_authentication(context, enabled, child)
-    return GrantedAccess(declared, users_exist, [enabled, *declared.done, *recorded])
+    return GrantedAccess(declared, users_exist, [enabled, *last, *recorded])

@@ -28,7 +28,7 @@ MONITOR = Monitor(replace(MACHINE, login=openssh_login(MACHINE.login)))
 
 def outdated(state):
     text = json.dumps(state).replace('"format": "0.9"', '"format": "0.7"')
-    for script in launcher.script(), launcher_stub.for_step(has_delete=False):
+    for script in launcher.script(), launcher_stub.for_step(runs_in_destroy=False):
         text = text.replace(json.dumps(script), '"a former launcher"')
     return json.loads(text)
 
@@ -50,7 +50,8 @@ def test_only_the_text_changes_and_no_step_runs_for_it(monkeypatch, capsys):
 
 def test_without_it_no_step_runs_to_get_a_stub():
     state = outdated(updated(MODEL, monitor=MONITOR))
-    assert changed_steps(state, updated(MODEL, monitor=MONITOR, before=state)) == set()
+    # The update of a user's Command runs nothing.
+    assert changed_steps(state, updated(MODEL, monitor=MONITOR, before=state)) == {"etcd-user-app"}
 
 
 def test_a_skipped_deletion_keeps_the_whole_launcher():

@@ -57,8 +57,8 @@ def test_a_step_differs_from_a_builtin_one_only_in_its_way():
             inputs, other = dict(step["inputs"]), dict(remote[name]["inputs"])
             host = steps.login_of(other).host
             expected = launcher.interpreter(replace(LOGIN, host=host))
-            if "delete" not in inputs:
-                expected[launcher.SCRIPT_INDEX] = launcher_stub.for_step(has_delete=False)
+            if "delete" not in inputs or name == "etcd-user-app":
+                expected[launcher.SCRIPT_INDEX] = launcher_stub.for_step(runs_in_destroy=False)
             assert inputs.pop("interpreter") == expected
             del other["connection"]
             assert json.dumps(inputs, sort_keys=True) == json.dumps(other, sort_keys=True).replace(

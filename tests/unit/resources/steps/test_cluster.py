@@ -620,11 +620,13 @@ def test_member_certificates_are_for_server_and_client_use_with_all_names(three:
 
 
 def test_keys_are_ecdsa_p256(three: Recording) -> None:
-    keys = [
-        resource for (kind, _), resource in three.resources.items() if kind.endswith(":PrivateKey")
-    ]
-    assert len(keys) == 7  # the owner, the CA, three members, the client and the monitoring client
-    for resource in keys:
+    keys = {
+        name: each for (kind, name), each in three.resources.items() if kind.endswith(":PrivateKey")
+    }
+    # The owner's key is only a source of random bytes, and keeps the curve of an earlier release.
+    assert keys.pop("etcd-owner").ignore_changes == ("ecdsaCurve",)
+    assert len(keys) == 6  # the CA, three members, the client and the monitoring client
+    for resource in keys.values():
         assert (resource.inputs["algorithm"], resource.inputs["ecdsaCurve"]) == ("ECDSA", "P256")
 
 
