@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import http.client
 import json
+import os
+import selectors
 import socket
 import ssl
 import time
@@ -38,6 +41,8 @@ if TYPE_CHECKING:
 
 CONNECT_SECONDS = 2.0
 """Timeout in seconds for a connection to one address."""
+_ATTEMPTS, _ATTEMPT_SECONDS = 5, 0.2
+"""The most attempts to connect to one address, and the seconds of silence before the next one."""
 ANSWER_SECONDS = 10.0
 """Default timeout in seconds for an answer."""
 _LIMIT, _PIECE = 64 * 1024 * 1024, 64 * 1024
@@ -81,17 +86,10 @@ def dial(
         reason = getattr(error, "strerror", None) or error
         raise Unresolved(f"{host} cannot be resolved: {reason}") from error
     errors: list[OSError] = []
-    for family, kind, protocol, _, address in addresses:
-        plain = None
-        try:  # Creating the socket fails if the machine lacks that address family.
-            plain = socket.socket(family, kind, protocol)
-            for option in options:
-                plain.setsockopt(*option)
-            plain.settimeout(seconds)
-            plain.connect(address)
-        except OSError as error:
-            if plain is not None:
-                plain.close()
+    for family, _, _, _, address in addresses:
+        try:
+            plain = _connect_first(family, address, seconds, options)
+        except OSError as error:  # noqa: PERF203
             errors.append(error)
         else:
             plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -102,6 +100,42 @@ def dial(
     if isinstance(others[0], (TimeoutError, socket.timeout)):
         raise ConnectTimeout(f"no connection within {seconds:g} s")
     raise Unreachable((others[0].strerror or str(others[0])).lower()) from others[0]
+
+
+def _connect_first(
+    family: int, address: Any, seconds: float, options: Sequence[tuple[int, int, bytes]]
+) -> socket.socket:
+    """Start overlapping attempts until one is answered, and return its socket. Raises OSError.
+
+    TCP repeats a lost packet only after a second. With a single attempt, a lossy link would often
+    look like a machine that is off, or like a firewall.
+    """
+    end = time.monotonic() + seconds
+    started: list[socket.socket] = []
+    try:
+        with selectors.DefaultSelector() as waiting:
+            while not started or time.monotonic() < end:
+                # Creating the socket fails if the machine lacks that address family.
+                started.append(plain := socket.socket(family, socket.SOCK_STREAM))
+                for option in options:
+                    plain.setsockopt(*option)
+                plain.settimeout(0)
+                with contextlib.suppress(BlockingIOError):
+                    plain.connect(address)
+                waiting.register(plain, selectors.EVENT_WRITE, plain)
+                left = end - time.monotonic()
+                is_last = len(started) == _ATTEMPTS
+                for key, _ in waiting.select(left if is_last else min(left, _ATTEMPT_SECONDS)):
+                    answered: socket.socket = key.data
+                    if error := answered.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR):
+                        raise OSError(error, os.strerror(error))
+                    answered.settimeout(seconds)
+                    started.remove(answered)
+                    return answered
+        raise TimeoutError
+    finally:
+        for each in started:
+            each.close()
 
 
 @dataclass

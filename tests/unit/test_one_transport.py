@@ -14,10 +14,8 @@ from tests.unit.helpers.source_code import PACKAGE, called, imports, sources, wa
 OTHER_CONNECTIONS = {
     "etcd_api/connection.py": ["address"],
     "observe/existing_etcd/running_etcd.py": ["(instance.node.address, instance.client_port)"],
-    "resources/messages/reachability.py": ["(instance.node.address, instance.client_port)"],
     "ssh/credentials/identities.py": ["path"],
     "ssh/connections/sharing.py": ["str(path)"],
-    "status/collect/signs_of_life.py": ["(address, port)"],
 }
 """What the program connects to besides SSH ports: etcd's client port, and local sockets."""
 

@@ -169,7 +169,10 @@ def advise_on_failures(
         return by_hand(Action.OTHER, f"make {join_words(unresolved)} resolvable on {server}")
     closed = [each.endpoint for each in failures if not each.is_connected]
     if not closed:
-        words = "the port is open, so check the server's certificate and CAs, and the path's MTU"
+        words = (
+            "the port is open, so check the server's certificate and CAs, and the path's MTU and"
+            " packet loss"
+        )
         return by_hand(Action.LOOK, words)
     words = f"open {join_words(closed)} for {server} in each firewall between them"
     if are_proxies:

@@ -6,7 +6,6 @@ machine that is off or has lost its disk.
 
 import asyncio
 import functools
-import socket
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -17,6 +16,7 @@ import pulumi
 
 from etcd_component.advice.message import MEMBER_DOWN, Message
 from etcd_component.advice.text import Text, render
+from etcd_component.etcd_api.errors import ConnectionRefused, ConnectTimeout, Unreachable
 from etcd_component.model import Cluster, Instance, Login
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
@@ -26,9 +26,8 @@ from etcd_component.resources.messages import display
 from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.ssh.errors import WorkstationError
 from etcd_component.ssh.settings import route
-from etcd_component.ssh.workstation import local_failures
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.status.collect import signs_of_life
+from etcd_component.status.collect import members, signs_of_life
 from etcd_component.text.words import NEW_ADDRESS
 
 _SECONDS = 1.0
@@ -117,7 +116,7 @@ def find_unreachable(cluster: Cluster) -> dict[str, Message]:
         suspects = [
             (instance, _describe_error(error))
             for instance, error in zip(direct, errors, strict=True)
-            if error and (None in errors or isinstance(error, ConnectionRefusedError))
+            if error and (None in errors or isinstance(error, ConnectionRefused))
         ]
         answers = pool.map(lambda each: _answers_a_node(each[0], instances), suspects)
         problems = [each for each, answer in zip(suspects, answers, strict=True) if not answer]
@@ -162,16 +161,13 @@ def _answers_a_node(instance: Instance, instances: Sequence[Instance]) -> bool:
     return bool(signs_of_life.first_to_reach(logins, instance.node.address, instance.client_port))
 
 
-def _connect(instance: Instance) -> OSError | None:
+def _connect(instance: Instance) -> Unreachable | None:
     try:
-        socket.create_connection((instance.node.address, instance.client_port), _SECONDS).close()
-    except OSError as error:
-        local_failures.raise_if_local(error)
+        members.dial_directly(instance.node.address, instance.client_port, _SECONDS).close()
+    except Unreachable as error:
         return error
     return None
 
 
-def _describe_error(error: OSError) -> str:
-    if isinstance(error, ConnectionRefusedError):
-        return "connection refused"
-    return "timeout" if isinstance(error, TimeoutError) else error.strerror or str(error)
+def _describe_error(error: Unreachable) -> str:
+    return "timeout" if isinstance(error, ConnectTimeout) else str(error)

@@ -1,6 +1,5 @@
 """Evidence that a member runs although no SSH connection reaches its machine."""
 
-import socket
 from collections.abc import Mapping
 from typing import Final
 from urllib.parse import urlsplit
@@ -12,9 +11,8 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.settings import route
-from etcd_component.ssh.workstation import local_failures
 from etcd_component.state.records.stack import StackRecord
-from etcd_component.status.collect import relay
+from etcd_component.status.collect import members, relay
 from etcd_component.status.collect.relay import NoRelayError
 
 _SECONDS: Final = 1.0
@@ -56,11 +54,7 @@ def first_to_reach(nodes: Mapping[str, Login], address: str, port: int) -> str:
 
 
 def _accepts_connection(address: str, port: int) -> bool:
-    with (
-        ignoring(OSError, host=address),
-        local_failures.translate_errors(),
-        socket.create_connection((address, port), _SECONDS),
-    ):
+    with ignoring(Unreachable, host=address), members.dial_directly(address, port, _SECONDS):
         return True
     return False
 

@@ -271,6 +271,26 @@ def test_a_host_with_a_silent_address_does_not_count_as_refused(
         dial("two.example", port, 0.2)
 
 
+def test_a_lost_attempt_is_followed_by_another_before_the_timeout(
+    server: Server, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    attempts, connect = [], socket.socket.connect
+    with socket.socket() as full:
+        # Linux drops the packets for a listener whose queue is full.
+        full.bind(("127.0.0.1", 0))
+        full.listen(0)
+
+        def lose_two(self: socket.socket, address: Any) -> None:
+            attempts.append(self)
+            connect(self, address if attempts[2:] else full.getsockname())
+
+        with socket.create_connection(full.getsockname()):
+            monkeypatch.setattr(socket.socket, "connect", lose_two)
+            with dial("127.0.0.1", server.port, 10) as line:
+                assert (line.getpeername()[1], line.gettimeout()) == (server.port, 10)
+    assert {each.fileno() for each in attempts} == {-1}
+
+
 def test_the_second_address_is_used_if_the_first_refuses(
     server: Server, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -129,7 +129,7 @@ def test_too_many_open_files_make_no_member_unreachable(monkeypatch, call):
 
 
 def test_too_many_open_files_hide_no_sign_of_life(monkeypatch):
-    monkeypatch.setattr(socket, "create_connection", failing(errno.EMFILE))
+    monkeypatch.setattr(socket, "socket", failing(errno.EMFILE))
     monkeypatch.setattr(socket, "socketpair", failing(errno.EMFILE))
     with pytest.raises(ReportedError, match="ulimit -n"):
         signs_of_life._accepts_connection("127.0.0.1", 1)
@@ -140,7 +140,7 @@ def test_too_many_open_files_hide_no_sign_of_life(monkeypatch):
 def test_the_check_of_client_ports_warns_of_this_machine_and_fails_no_update(monkeypatch):
     node, warnings = SimpleNamespace(login=LOGIN, address="127.0.0.1"), []
     cluster = SimpleNamespace(present=[SimpleNamespace(node=node, client_port=1)])
-    monkeypatch.setattr(socket, "create_connection", failing(errno.EMFILE))
+    monkeypatch.setattr(socket.socket, "connect", failing(errno.EMFILE))
     monkeypatch.setattr(reachability.display, "warn", warnings.append)
     with ThreadPoolExecutor() as pool:  # `asyncio.run` removes the event loop of its thread.
         assert pool.submit(asyncio.run, reachability._find_silent(cluster)).result() == {}

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-import socket
 from collections.abc import Callable, Mapping
 
 import pytest
 
+from etcd_component.etcd_api import connection
+from etcd_component.etcd_api.errors import ConnectionRefused, ConnectTimeout, Unreachable
 from etcd_component.resources.messages import reachability
 from etcd_component.status.collect import relay
 from tests.unit.helpers.model.models import with_all
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import record_of, state_after
 
-Answers = Callable[[Mapping[str, OSError]], None]
+Answers = Callable[[Mapping[str, Unreachable]], None]
 
 
 class _Socket:
@@ -25,21 +26,19 @@ class _Socket:
 def answers(monkeypatch: pytest.MonkeyPatch) -> Answers:
     """Makes connections to these addresses fail. All others succeed."""
 
-    def set_up(failing: Mapping[str, OSError]) -> None:
-        def connect(address: tuple[str, int], _seconds: float) -> _Socket:
-            if address[0] in failing:
-                raise failing[address[0]]
+    def set_up(failing: Mapping[str, Unreachable]) -> None:
+        def connect(host: str, _port: int, _seconds: float) -> _Socket:
+            if host in failing:
+                raise failing[host]
             return _Socket()
 
-        monkeypatch.setattr(socket, "create_connection", connect)
-        monkeypatch.setattr(
-            relay, "dial", lambda _, host, port, limit: connect((host, port), limit)
-        )
+        monkeypatch.setattr(connection, "dial", connect)
+        monkeypatch.setattr(relay, "dial", lambda _, *target: connect(*target))
 
     return set_up
 
 
-REFUSES, SILENT = ConnectionRefusedError(), TimeoutError()
+REFUSES, SILENT = ConnectionRefused("connection refused"), ConnectTimeout("no connection")
 
 
 def test_a_timeout_is_reported_if_other_members_answer(answers: Answers) -> None:
