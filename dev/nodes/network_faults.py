@@ -65,6 +65,12 @@ def small_mtu(lab: Lab, number: int, size: int = 1400) -> AbstractContextManager
     return rules(lab, number, f"{chain} {large} -j DROP", f"{chain} -p icmp -j DROP")
 
 
+def packet_loss(lab: Lab, number: int, share: float = 0.25) -> AbstractContextManager[None]:
+    """The path from the other nodes drops this share of the packets, at random."""
+    chain = _between_nodes(lab, outgoing=False)
+    return rules(lab, number, f"{chain} -m statistic --mode random --probability {share} -j DROP")
+
+
 @contextlib.contextmanager
 def silent_name_server(lab: Lab, number: int, domain: str) -> Iterator[None]:
     """The node must ask the DNS for this domain, and its name server on loopback never answers."""

@@ -146,3 +146,11 @@ def test_silent_name_server_is_named_and_no_probe_hangs(cluster, nodes):
         assert line.startswith("name-server etcd-3: etcd-3 cannot resolve m1.lab.test, m2.lab")
         three.shell(3, "cat >>/etc/hosts", stdin=hosts)
         eventually("etcd has read /etc/hosts again", lambda: causes(three) == "")
+
+
+def test_packet_loss_at_one_node_is_one_cause_and_ends_with_it(three, lab):
+    with faults.packet_loss(lab, 12, 0.4):
+        (line,) = causes(three).splitlines()
+    assert line.startswith("packet-loss ")
+    assert "etcd-3" in line
+    assert causes(three) == ""

@@ -64,7 +64,8 @@ def probe_client_port(peer: Peer) -> Link:
 def probe_peer_port(peer: Peer, tls: ssl.SSLContext | None) -> Link:
     """Probe a peer port, step by step until one fails. Without `tls`, stop before TLS."""
     link, handshake = _connect(peer)
-    if link.outcome in links.BLOCKED:
+    # On a lossy link, a missing packet or a stalled request proves nothing about the MTU or TLS.
+    if link.outcome in links.BLOCKED or link.loss:
         return link
     mtu = packets.hidden_mtu(link.address, link.port, handshake)
     if link.outcome == links.OPEN and tls and peer.url.startswith("https:") and mtu < _LEAST_TUNNEL:
@@ -90,11 +91,13 @@ def _connect(peer: Peer) -> tuple[Link, tcp.Handshake]:
     tries = {each: partial(tcp.handshake, each, port) for each in addresses}
     results, _ = runner.gather(tries, _STEP_SECONDS)
     address = max(results, key=lambda each: [*links.WORDS].index(results[each].outcome))
-    outcome = results[address].outcome
-    if outcome != links.OPEN and packets.is_forbidden(address, port):
-        outcome = links.FORBIDDEN
+    best = results[address]
+    is_forbidden = best.outcome != links.OPEN and packets.is_forbidden(address, port)
+    outcome = links.FORBIDDEN if is_forbidden and not best.loss else best.outcome
     source = tcp.source_for(address)
-    return Link(peer.name, host, port, outcome, address=address, source=source), results[address]
+    return Link(
+        peer.name, host, port, outcome, address=address, source=source, loss=best.loss
+    ), best
 
 
 def _probe_over_tls(link: Link, url: str, tls: ssl.SSLContext, seconds: float) -> Link:

@@ -5,19 +5,31 @@ from __future__ import annotations
 import contextlib
 import errno
 import ipaddress
+import math
 import select
 import socket
 import struct
 import time
+from itertools import groupby
 from pathlib import Path
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_component.shared.diagnosis import links
 from etcd_component.shared.io import files
 
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
 HOSTS = Path("/etc/hosts")
+_FIRST_ATTEMPTS, _ATTEMPTS = 4, 20
+"""How many handshakes are tried with every port, and how many if those first ones disagree."""
+_HEAD_START, _SPACING = 0.1, 0.025
+"""Seconds before the further attempts begin, and between two of them."""
 _DIAL_SECONDS = 1.5
-"""The timeout of a connection attempt, which allows for one retransmission."""
+"""The timeout of all attempts together, which allows for one retransmission of each."""
+_LATE_SECONDS = 0.9
+"""The age at which an unanswered attempt has lost a packet. TCP sends it again after 1 s."""
+_LEAST_LOSSES = 3
 _LEAST_SAMPLES = 3
 _PATIENCE_SECONDS = 2.0
 """How long a link is sampled before it counts as slow."""
@@ -45,42 +57,148 @@ _TIMESTAMP_BYTES = 12
 
 
 class Handshake(NamedTuple):
-    """The result of a TCP handshake."""
+    """The result of the TCP handshakes with one port."""
 
     outcome: str
-    """An outcome from `shared.diagnosis.links`. OPEN is the best that a handshake can show."""
+    """The best outcome, from `shared.diagnosis.links`. A handshake can show OPEN at most."""
     milliseconds: float = 0
+    """The duration of the quickest handshake with that outcome."""
     segment: int = 0
     """The maximum segment size that both ends and the routers agreed on; 0 unless OPEN."""
+    loss: float = 0
+    """The share of the attempts that failed, if the link is lossy; else 0."""
 
 
 def handshake(address: str, port: int) -> Handshake:
-    """Try a TCP handshake with a port of an IP address, and return the outcome.
+    """Try several TCP handshakes with a port of an IP address, and return their result.
 
-    The handshake's last packet is held back and a reset sent instead, so etcd never sees the
-    connection. Otherwise etcd would log it as rejected, and the fence service, which watches who
-    connects to the member, could take this machine for a peer.
+    The attempts overlap, so a port that answers costs one round trip, and a silent port one
+    timeout.
     """
-    begun, segment = time.monotonic(), 0
+    attempts: list[_Attempt] = []
+    begun, is_over = time.monotonic(), False
     try:
-        with socket.socket(family_of(address)) as line:
+        while not (is_over or _agree(attempts[:_FIRST_ATTEMPTS])):
+            if _start_of(len(attempts)) <= time.monotonic() - begun:
+                attempts.append(_Attempt(address, port))
+            pending = [each for each in attempts if each.is_pending]
+            if len(attempts) < _ATTEMPTS:
+                _poll(pending, begun + _start_of(len(attempts)) - time.monotonic())
+            else:
+                # On a busy machine the last attempt may have started late, so give it its own time.
+                end = max(begun + _DIAL_SECONDS, attempts[-1].begun + _LATE_SECONDS)
+                is_over = not pending or time.monotonic() >= end
+                _poll(pending, 0 if is_over else _SPACING)
+    finally:
+        for each in attempts:
+            each.close()
+    order = [*links.WORDS]
+    results = [each.result for each in attempts if each.result] or [Handshake(links.DROPPED)]
+    best = max(results, key=lambda each: (order.index(each.outcome), -each.milliseconds))
+    decided = [each for each in attempts if each.is_late or not each.is_pending]
+    return best._replace(loss=share_lost([each.has_failed for each in decided]))
+
+
+def share_lost(failed: Sequence[bool]) -> float:
+    """Return the share of failed attempts if they show a lossy link, or else 0.
+
+    `failed` is in the order of the attempts. One unbroken run of failures shows no loss: the other
+    machine may have paused or just come up, or a firewall may have changed.
+    """
+    runs = sum(has_failed for has_failed, _ in groupby(failed))
+    return sum(failed) / len(failed) if runs > 1 and sum(failed) >= _LEAST_LOSSES else 0
+
+
+def _start_of(number: int) -> float:
+    """Return when an attempt is due, in seconds after the first, whose number is 0."""
+    if number >= _ATTEMPTS:
+        return math.inf
+    return 0 if number < _FIRST_ATTEMPTS else _HEAD_START + (number - _FIRST_ATTEMPTS) * _SPACING
+
+
+def _agree(first: Sequence[_Attempt]) -> bool:
+    """Return whether the first attempts were all answered in time, or all rejected in time."""
+    if len(first) < _FIRST_ATTEMPTS or any(each.is_pending or each.is_late for each in first):
+        return False
+    return len({each.has_failed for each in first}) == 1
+
+
+def _poll(pending: Sequence[_Attempt], seconds: float) -> None:
+    """Wait at most `seconds` for an answer, and update the attempts.
+
+    An attempt is late only if the kernel had no answer at a time that was read before asking it. A
+    busy processor delays this program and not the answer, so it never looks like a lost packet.
+    """
+    poller, now = select.poll(), time.monotonic()
+    for each in pending:
+        poller.register(each, select.POLLOUT)
+    answered = dict(poller.poll(1000 * max(seconds, 0)))
+    for each in pending:
+        if each.fileno() in answered:
+            each.finish()
+        elif now - each.begun >= _LATE_SECONDS:
+            each.is_late = True
+
+
+class _Attempt:
+    """One TCP handshake, which starts on creation and does not block.
+
+    Its last packet is held back and a reset sent instead, so etcd never sees the connection.
+    Otherwise etcd would log it as rejected, and the fence service, which watches who connects to
+    the member, could take this machine for a peer.
+    """
+
+    def __init__(self, address: str, port: int) -> None:
+        self.result: Handshake | None = None
+        self.is_late = False
+        self._line: socket.socket | None = None
+        self._created = time.monotonic()
+        try:
+            self._line = line = socket.socket(family_of(address))
             line.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 0)
             line.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-            outcome = _connect(line, address, port)
-            if outcome == links.OPEN:
-                segment = _segment_size(line)
-    except OSError as error:
-        outcome = _OUTCOMES.get(error.errno or 0, links.NO_ROUTE)
-    return Handshake(outcome, 1000 * (time.monotonic() - begun), segment)
+            line.setsockopt(*_RECEIVE_ERRORS[line.family], 1)
+            line.settimeout(0)
+            with contextlib.suppress(BlockingIOError):
+                line.connect((address, port))
+        except OSError as error:
+            self._fail(error)
+        self.begun = time.monotonic()
+
+    @property
+    def is_pending(self) -> bool:
+        return self.result is None
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether a packet was lost or blocked. A reset is an answer of the other machine."""
+        return self.is_late or bool(self.result and self.result.outcome in links.BLOCKED)
+
+    def fileno(self) -> int:
+        assert self._line
+        return self._line.fileno()
+
+    def finish(self) -> None:
+        """Read the result, which the kernel must have, and reset the connection."""
+        assert self._line
+        milliseconds = 1000 * (time.monotonic() - self._created)
+        try:
+            outcome = _read_outcome(self._line)
+            segment = _segment_size(self._line) if outcome == links.OPEN else 0
+            self.result = Handshake(outcome, milliseconds, segment)
+        except OSError as error:
+            self._fail(error)
+        self.close()
+
+    def close(self) -> None:
+        if self._line:
+            self._line.close()
+
+    def _fail(self, error: OSError) -> None:
+        self.result = Handshake(_OUTCOMES.get(error.errno or 0, links.NO_ROUTE))
 
 
-def _connect(line: socket.socket, address: str, port: int) -> str:
-    line.setsockopt(*_RECEIVE_ERRORS[line.family], 1)
-    line.settimeout(0)
-    with contextlib.suppress(BlockingIOError):
-        line.connect((address, port))
-    if not select.select([], [line], [], _DIAL_SECONDS)[1]:
-        return links.DROPPED
+def _read_outcome(line: socket.socket) -> str:
     # Old kernels do not keep the ICMP message, so there the outcome follows from the error number
     # alone.
     with contextlib.suppress(BlockingIOError):

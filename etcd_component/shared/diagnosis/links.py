@@ -56,6 +56,8 @@ class Link:
     """With `loses_large_packets`, the size of the largest packet that arrived; 0 if unknown."""
     source: str = ""
     """The address from which the connection left; empty if unknown."""
+    loss: float = 0
+    """The share of the connection attempts that failed, if only some did; else 0."""
 
     @property
     def words(self) -> str:

@@ -80,7 +80,18 @@ def broken_pairs(networks: Mapping[str, Network]) -> set[frozenset[str]]:
     }
 
 
-def _faults(networks: Mapping[str, Network]) -> Iterator[tuple[Fault, _Kind]]:
+def _faults(networks: Mapping[str, Network]) -> list[tuple[Fault, _Kind]]:
+    """Return the failed links with their kinds, less those that packet loss can explain."""
+    found = [*_classify_links(networks)]
+    lossy = {fault.ends for fault, kind in found if kind is causes.lossy_path}
+    return [
+        (fault, kind)
+        for fault, kind in found
+        if not (fault.ends in lossy and kind is causes.small_mtu)
+    ]
+
+
+def _classify_links(networks: Mapping[str, Network]) -> Iterator[tuple[Fault, _Kind]]:
     for name, network in networks.items():
         for link in network.links:
             other = networks.get(link.name)
@@ -99,6 +110,8 @@ def _classify_link(link: Link, own: Network, other: Network | None) -> _Kind | N
     `own` and `other` are the readings of the link's source and target. `other` is None if the
     target was not inspected.
     """
+    if link.loss:
+        return causes.lossy_path
     is_expected = other or own.is_preflight or link.name in own.connected
     if link.outcome == links.UNRESOLVED and not is_expected:
         # Do not blame the DNS: the machine may be gone, and its DNS name with it.
@@ -166,8 +179,12 @@ def _choose_machine(kind: _Kind, fault: Fault, alike: Sequence[Fault]) -> str:
     """Return the member on whose machine to look for a fault.
 
     If the path between two members is at fault, choose the member that occurs in most faults of
-    this kind.
+    this kind. All lossy links form one cause, because chance decides which of them show the loss.
+    Its member is the one that they all share, or "" if there is no such single member.
     """
+    if kind is causes.lossy_path:
+        common = frozenset.intersection(*(each.ends for each in alike))
+        return min(common) if len(common) == 1 else ""
     if kind in (*_OF_NAMES, causes.outgoing_rule, causes.silent_machine):
         return fault.source
     if kind in (causes.closed_port, causes.foreign_listener):

@@ -55,6 +55,12 @@ MTU = FindingType(
     "[Large packets are lost](../emergencies/troubleshooting.md#the-network-between-nodes)"
     " between members.",
 )
+PACKET_LOSS = FindingType(
+    "packet-loss",
+    Section.MEMBERS,
+    "[Some new connections fail](../emergencies/troubleshooting.md#the-network-between-nodes)"
+    " between members, and others work.",
+)
 PEER_FOREIGN = FindingType(
     "peer-foreign",
     Section.MEMBERS,
@@ -229,6 +235,26 @@ def small_mtu(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
         f" (`ip link set dev INTERFACE mtu {size}`, and in its network configuration)"
     )
     return _cause(MTU, name, faults, problem, Action.MEND_NETWORK, fix)
+
+
+def lossy_path(name: str, faults: Sequence[Fault]) -> DiagnosedCause:
+    """Return the cause for links on which only some attempts fail. `name` may be empty.
+
+    It names no trouble, so it holds back no operation: each one checks the members' health itself.
+    """
+    ends = sorted({end for each in faults for end in each.ends})
+    between = f"{name} and {_others(name, faults)}" if name else _join_with_and(ends)
+    share = sum(each.link.loss for each in faults) / len(faults)
+    problem = (
+        f"packets are lost between {between}: {100 * share:.0f} % of the attempts to connect get no"
+        " answer in time, which can cause timeouts and elections"
+    )
+    fix = (
+        f"find what drops packets between {between}, such as a faulty or saturated link"
+        " (`ip -s link`, `mtr`), a full conntrack table (`dmesg`) or a firewall's rate limit"
+    )
+    remedy = by_hand(Action.MEND_NETWORK, fix, name)
+    return DiagnosedCause(PACKET_LOSS, problem, remedy, name, tuple(ends))
 
 
 def foreign_listener(name: str, faults: Sequence[Fault]) -> DiagnosedCause:

@@ -146,3 +146,10 @@ def test_own_address_behind_a_nat_is_not_dialled_on_any_port(etcd, monkeypatch, 
     )
     peers = [Peer(f"etcd-{n}", f"https://10.0.0.{n}:{port}") for n in (1, 2)]
     assert [each.name for each in no_links.probe_links(etcd.paths, peers)] == ["etcd-2"]
+
+
+def test_lossy_link_is_not_tested_for_its_mtu(server, monkeypatch):
+    monkeypatch.setattr(tcp, "handshake", lambda *_: tcp.Handshake(links.OPEN, loss=0.4))
+    monkeypatch.setattr(packets, "hidden_mtu", lambda *_: 1400)
+    found = link.probe_peer_port(Peer("etcd-2", server.url), server.client())
+    assert (found.outcome, found.loss, found.loses_large_packets) == (links.OPEN, 0.4, False)

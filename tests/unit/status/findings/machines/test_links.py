@@ -14,6 +14,7 @@ from etcd_component.shared.diagnosis.links import Link, Network
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.analysis import analyze
+from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.output import formats
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
@@ -70,6 +71,11 @@ CUT = failing("13 23 31 32", links.DROPPED, PORTS)
         (failing("31", links.UNRESOLVED, address=""), "peer-name", "cannot resolve m1"),
         (failing("31", links.REFUSED, address="10.9.9.9"), "peer-name", "m1 resolves to 10.9.9.9"),
         (failing("13 23", links.OPEN, loses_large_packets=True, mtu=1400), "mtu", "above 1400"),
+        (
+            failing("13 32", links.OPEN, loss=0.4),
+            "packet-loss",
+            "etcd-3 and etcd-1 and etcd-2: 40 %",
+        ),
         (failing("13 23", links.FOREIGN), "peer-foreign", "another program"),
         (failing("31 32", links.TLS_FAILED), "peer-tls", "etcd_cert_names"),
     ],
@@ -80,6 +86,21 @@ def test_fault_is_one_finding_and_no_voter_may_fail(observation, faults, key, wo
     assert (finding.member, finding.key) == ("etcd-3", key)
     assert words in finding.message
     assert formats.verdict(report).endswith("none may fail")
+
+
+def test_loss_among_all_is_one_cause_that_explains_timeouts(observation):
+    faults = failing("12 23 31", links.OPEN, loss=0.45)
+    faults |= failing("21", links.OPEN, loses_large_packets=True)
+    lossy = with_status(seen(observation, faults), 2, healthy=False, reason="timeout")
+    report = analyze(replace(lossy, status=ClusterStatus(error="no answer")))
+    cause, *symptoms = report.findings
+    assert (cause.key, cause.member) == ("packet-loss", "")
+    assert "between etcd-1, etcd-2 and etcd-3: 45 %" in cause.message
+    assert {each.key: each.own_steps for each in symptoms} == {"no-list": (), "not-healthy": ()}
+
+
+def test_loss_keeps_no_member_from_its_restart():
+    assert not reconnect.objection("etcd-1", [link(2, loss=0.4), link(3)], 3, is_recovery=False)
 
 
 def test_a_closed_port_is_opened_only_for_members(observation):
