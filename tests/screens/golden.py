@@ -15,6 +15,7 @@ _WIDTH = 118
 _HEADINGS = {each.heading for each in (*phases._PHASES.values(), *phases._DELETION_PHASES.values())}
 _ON_A_BUSY_MACHINE = (
     r"\[\d+ s\] ",
+    r"\d+ unplanned election",
     r"waiting for another etcd-node",  # `backup` has met a run of the timer.
     r"warning: .*(for a synchronous write|a round trip takes)",
     r"warning: etcd-\d: (the probe \w+ has no result|etcd's quota is \d+ MiB, but only)",

@@ -56,9 +56,9 @@ Other errors, such as EOF, a reset or plain HTTP, come from port scanners and he
 """
 
 
-def observe(unit: str) -> tuple[Rejection, ...]:
-    """Return what a unit's etcd has rejected recently, the newest first."""
-    return read(read_log(unit, RECENT_SECONDS))
+def read_recent(lines: Iterable[tuple[float, str]]) -> tuple[Rejection, ...]:
+    """Return what etcd has rejected recently, the newest first. `lines` come from `read_log`."""
+    return read((age, line) for age, line in lines if age <= RECENT_SECONDS)
 
 
 def read_log(unit: str, seconds: float) -> list[tuple[float, str]]:

@@ -40,6 +40,7 @@ from etcd_component.agent.runtime import (
 )
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import dependents, detached, host, mounts, systemd
+from etcd_component.shared.diagnosis import elections
 from etcd_component.shared.diagnosis.readings import Readings
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, print_json, render_for_reader
@@ -113,6 +114,7 @@ def collect(paths: Paths, data: str, *, is_brief: bool = False) -> dict[str, Any
     if is_brief:
         probes.pop("flushes", None)
         parts.pop("rejections", None)
+        parts.pop("elections", None)
     shorter = dict.fromkeys([*probes, "start"], _BRIEF_SECONDS) if is_brief else {}
     results, unknown = runner.gather({**probes, **parts}, survey.SECONDS, shorter)
     fields = {key: value for name in parts for key, value in results.pop(name, {}).items()}
@@ -159,6 +161,7 @@ def _parts(target: ProbeTarget, state: NodeState) -> _Parts:
     instance = runner.once(lambda: Instance.load(paths))
     log = runner.once(lambda: divergence.read_log_if_failing(instance(), state, unit()))
     last = runner.once(lambda: crash.observe(instance(), unit()))
+    recent = runner.once(lambda: rejections.read_log(paths.unit, elections.RECENT_SECONDS))
     return {
         "unit": lambda: {
             "unit": unit().active,
@@ -168,7 +171,8 @@ def _parts(target: ProbeTarget, state: NodeState) -> _Parts:
         },
         "data": lambda: {**_directory(target.data), **_identity(instance(), state)},
         "journal": lambda: {"crash": render_for_reader(last().text), "crash_kind": last().kind},
-        "rejections": lambda: {"rejections": rejections.observe(paths.unit)},
+        "rejections": lambda: {"rejections": rejections.read_recent(recent())},
+        "elections": lambda: {"elections": elections.find_won(recent())},
         "log": lambda: {"committed": log().committed, "terms": log().terms},
         "divergence": lambda: {
             "writes_only_here": divergence.find_evidence(instance(), unit(), log())

@@ -189,6 +189,8 @@ class Facts:
     readings: Readings = Readings()  # noqa: RUF009 - it is frozen
     rejections: tuple[Rejection, ...] = ()
     """The clients that its etcd has rejected recently. A preview does not ask for them."""
+    elections: tuple[int, ...] = ()
+    """The seconds since each recent unplanned election that its etcd has won. Not in a preview."""
     lost_python: str = ""
     """The Python that the installed agent needs, if it is missing; empty if the agent can start."""
     services: tuple[str, ...] = ()

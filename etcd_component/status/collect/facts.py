@@ -25,6 +25,7 @@ _OPTIONAL = {
     "readings",
     "refusal",
     "rejections",
+    "elections",
     "start_obstacles",
     "lost_python",
     "services",

@@ -68,6 +68,8 @@ class ClusterStatus:
     alarms: tuple[Alarm, ...] = ()
     error: str = ""
     """Why no member answered."""
+    rejects_password: bool = False
+    """Whether the error is that etcd has rejected root's password."""
     rbac: bool = True
     """Whether authentication is enabled."""
     access: UsersAndRoles | None = None
@@ -202,18 +204,22 @@ def query_cluster(
     if not passwords:
         return ClusterStatus(error="the state no longer has root's password")
     deadline = time.monotonic() + _LOGIN_SECONDS
-    reason = "no voter with a leader is reachable"
+    failed = ClusterStatus(error="no voter with a leader is reachable")
     for url, dial in endpoints:
         session = Connection(url, tls, dial)
         try:
             return _cluster_status(session, passwords, read_scopes)
         except ApiError as error:
             reason = f"query as root failed at {url}: {_describe_error(error)}"
+            # Keep a rejection, which says more than a later member's timeout.
+            if not failed.rejects_password:
+                is_rejected = isinstance(error, WrongPassword)
+                failed = ClusterStatus(error=reason, rejects_password=is_rejected)
         finally:
             session.close()
         if time.monotonic() > deadline:
             break
-    return ClusterStatus(error=reason)
+    return failed
 
 
 def log_in(session: Connection, passwords: Sequence[str]) -> str:

@@ -12,7 +12,7 @@ from etcd_component.advice.text import Text, render
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.values.sizes import format_size as size
-from etcd_component.shared.values.times import format_utc
+from etcd_component.shared.values.times import format_age, format_utc
 from etcd_component.status.findings.backups.outdated import unseen_voters
 from etcd_component.status.findings.cluster import defrag, split_brain
 from etcd_component.status.findings.operations.restores import TWO_CLUSTERS
@@ -104,6 +104,8 @@ def _backup_lines(report: Report, width: int) -> Iterator[str]:
 def _cluster_lines(report: Report, layout: TextLayout, table_width: int) -> Iterator[str]:
     yield f"{report.cluster.name}: {layout.words(verdict(report))}"
     yield from wrap(_summary(report), layout.width, indent=2)
+    if ages := _election_ages(report):
+        yield from wrap(_describe_elections(ages), layout.width, indent=2)
     yield from zones.lines(report)
     yield from _backup_lines(report, layout.width)
     if newest := defrag.last_defragmented(report.rows):
@@ -156,6 +158,8 @@ def verdict(report: Report) -> str:
 
 
 def _health(report: Report) -> str:
+    if report.rows and all(row.observed.is_silent for row in report.rows):
+        return "NO ANSWER. The members are reachable, but time out; the quorum is unknown"
     if all(row.observed.error for row in report.rows):
         return "NO ANSWER. No member is reachable from here; the quorum is unknown"
     voters = f"{report.voters} voter{'' if report.voters == 1 else 's'}"
@@ -179,6 +183,18 @@ def _summary(report: Report) -> str:
     if not report.has_quorum and not report.alarms:
         alarms = "alarms unknown"
     return f"cluster version {version}, {leader}, {alarms}"
+
+
+def _election_ages(report: Report) -> list[int]:
+    """Return the seconds since each recent unplanned election, the newest first."""
+    return sorted(age for row in report.rows if row.facts for age in row.facts.elections)
+
+
+def _describe_elections(ages: Sequence[int]) -> str:
+    newest = f"{format_age(ages[0])} ago"
+    if len(ages) == 1:
+        return f"1 unplanned election, {newest}"
+    return f"{len(ages)} unplanned elections since {format_age(ages[-1])} ago, the last {newest}"
 
 
 def _cells(row: Row) -> tuple[str, ...]:
@@ -239,6 +255,7 @@ def _cluster_json(report: Report, exit_status: int) -> dict[str, Any]:
         "fault_tolerance": report.fault_tolerance,
         "cluster_version": report.cluster_version,
         "leader": report.leader,
+        "elections": _election_ages(report),
         **_zones_json(report),
         "alarms": list(report.alarms),
         "under_way": sorted(operation.value for operation in report.situation.under_way),

@@ -46,7 +46,7 @@ RBAC_ON = FindingType(
 NO_LIST = FindingType(
     "no-list",
     Section.OTHER,
-    "Root's login failed on all members. Somebody may have [changed the"
+    "No member answered root's query. The message says why, such as a timeout or a [changed"
     " password](../clients/access.md#reset-a-lost-root-password).",
     traits=Trait.SYMPTOM | Trait.NEEDS_CONNECTION,
     hidden_by=Condition.RESTORE,
@@ -82,14 +82,12 @@ REMOVED_ACCESS = FindingType(
 )
 
 _AUTH_ON = Remedy("set {edit}", edit=Edit("etcd_auth", value=True), up=UP)
-_CHECK_LOGIN = Remedy(
-    "",
-    look=Manual(
-        Action.LOOK,
-        "if etcd rejects root's password, follow"
-        " `etcd-cluster help access/reset-a-lost-root-password`;"
-        " otherwise the cause is unknown, so read etcd's journal on the leader",
-    ),
+_RESET_PASSWORD = by_hand(
+    Action.LOOK,
+    "etcd rejects root's password, so follow `etcd-cluster help access/reset-a-lost-root-password`",
+)
+_READ_JOURNAL = by_hand(
+    Action.LOOK, "repeat the status; if the query fails again, read etcd's journal on the leader"
 )
 
 
@@ -113,9 +111,8 @@ def cluster_findings(view: ClusterView) -> Iterator[StatusFinding]:
             RBAC_ON, "authentication was enabled outside the stack", _AUTH_ON, note=True
         )
     if view.has_quorum and status.members is None:
-        yield StatusFinding(
-            NO_LIST, f"members and alarms are unknown: {status.error}", _CHECK_LOGIN
-        )
+        remedy = _RESET_PASSWORD if status.rejects_password else _READ_JOURNAL
+        yield StatusFinding(NO_LIST, f"members and alarms are unknown: {status.error}", remedy)
     if first:
         yield from _access_findings(observation, first)
     corrupt = [alarm.member_id for alarm in status.alarms if alarm.kind == CORRUPT]

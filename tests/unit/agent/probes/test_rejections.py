@@ -76,7 +76,10 @@ def test_a_flood_of_one_kind_is_cut_and_hides_no_other():
     assert (len(found), len(found[0].client), found[-1].kind) == (301, 200, HANDSHAKE)
 
 
-def test_lines_from_before_the_clock_was_set_back_do_not_count(monkeypatch):
-    lines = [f"{time.time() + ahead:.6f} node etcd[7]: {login(ahead)}" for ahead in (3600, -5)]
+def test_old_lines_and_those_from_before_the_clock_was_set_back_do_not_count(monkeypatch):
+    lines = [
+        f"{time.time() + ahead:.6f} node etcd[7]: {login(ahead)}" for ahead in (3600, -5, -300)
+    ]
     monkeypatch.setattr(systemd, "run", lambda *_, **__: Done(0, "\n".join(lines), ""))
-    assert [each.client for each in rejections.observe("etcd.service")] == ["-5"]
+    found = rejections.read_recent(rejections.read_log("etcd.service", 600))
+    assert [each.client for each in found] == ["-5"]

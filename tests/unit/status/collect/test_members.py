@@ -161,6 +161,16 @@ def test_the_reason_for_a_missing_member_list_is_reported(
     assert status.members is None
     assert f"query as root failed at {server.url}: " in status.error
     assert reason in status.error
+    assert status.rejects_password is ("password" in reason)
+
+
+def test_a_later_failure_does_not_hide_a_rejection(server: Server, monkeypatch) -> None:
+    monkeypatch.setattr(members, "_LOGIN_SECONDS", NEVER)
+    server.answers = [WRONG]
+    ways = [(server.url, dial), (f"https://127.0.0.1:{closed_port()}", dial)]
+    status = query_cluster(ways, server.client(), ["any"])
+    assert "invalid user ID or password" in status.error
+    assert status.rejects_password
 
 
 def test_a_login_without_a_token_fails(server: Server) -> None:
