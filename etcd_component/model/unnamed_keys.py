@@ -11,6 +11,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import with_fix
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text, either, parameter
 from etcd_component.model.errors import ReportedError
@@ -58,7 +59,7 @@ class UnnamedKey:
 
     def refusal(self, *, has_flag: bool = False) -> str:
         """Return the problem and its remedy as one message."""
-        return self.exposure + ". Fix: " + self.remedy(has_flag=has_flag)
+        return with_fix(self.exposure, self.remedy(has_flag=has_flag))
 
 
 def find(logins: Iterable[Login]) -> list[UnnamedKey]:

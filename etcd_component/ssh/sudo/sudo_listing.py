@@ -7,6 +7,7 @@ from fnmatch import fnmatchcase
 from typing import ClassVar, Final
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.message import with_fix
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
 from etcd_component.ssh.sudo import sudoers
@@ -70,7 +71,7 @@ class Recording:
     @property
     def warning_with_fix(self) -> str:
         """The whole warning, without a full stop."""
-        return self.exposure + ". Fix: " + self.fix + self.AFTERMATH
+        return with_fix(self.exposure, self.fix + self.AFTERMATH)
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Final
 
+from etcd_component.advice.message import with_fix
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.state.local.files import StackFiles
@@ -38,9 +39,7 @@ def find_shortage(files: StackFiles, states: int, *, growth: int = 0) -> Shortag
 def require(files: StackFiles, states: int) -> None:
     """Raise ReportedError unless there is room for so many states."""
     if shortage := find_shortage(files, states):
-        raise ReportedError(
-            shortage.danger + ". Fix: " + shortage.remedy + ", and repeat the command"
-        )
+        raise ReportedError(with_fix(shortage.danger, shortage.remedy + ", and repeat the command"))
 
 
 def _is_free(directory: Path, states: int, size: int) -> bool:

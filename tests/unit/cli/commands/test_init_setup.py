@@ -409,7 +409,7 @@ def test_a_written_project_keeps_its_transport_and_refuses_an_unnamed_key(
     desk.preflight.return_value = 1
     desk.init(*UNTIL_KEYS, "y", "y")
     said = " ".join("".join(capsys.readouterr()).split())
-    assert ("Fix: run `ssh-add /my/key`" in said) == (holder != "agent")
+    assert ("; run `ssh-add /my/key`" in said) == (holder != "agent")
     assert key[holder].split("\n")[2] not in said
     assert "etcd:sshTransport" not in written_settings()
 
