@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.shared.access.names import Names
+from etcd_component.shared.io.printable import RESULT_PREFIX
 from etcd_component.shared.values.json_object import json_object
 
 if TYPE_CHECKING:
@@ -18,8 +19,7 @@ _DOUBT = 24 * 3600
 
 The time is that of the update's start, and the clock that names a backup may differ.
 """
-_RESULT = "result v1: "
-_PRUNED = _RESULT + '{"event": "pruned", '
+_PRUNED = RESULT_PREFIX + '{"event": "pruned", '
 
 
 @dataclass(frozen=True)
@@ -46,14 +46,14 @@ class RemovedAccess:
         found = cls()
         for line in output.splitlines():
             if line.startswith(_PRUNED):
-                found |= cls.from_json(json_object(line[len(_RESULT) :]))
+                found |= cls.from_json(json_object(line[len(RESULT_PREFIX) :]))
         return found
 
     def as_events(self) -> Iterator[str]:
         """Yield a line for each name. It starts like a step's result, so no release shows it."""
         for kind, times in (("users", self.users), ("roles", self.roles)):
             for name, time in times.items():
-                yield _RESULT + json.dumps({"event": "pruned", kind: {name: time}})
+                yield RESULT_PREFIX + json.dumps({"event": "pruned", kind: {name: time}})
 
     @property
     def names(self) -> Names:

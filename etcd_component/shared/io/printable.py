@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import re
 
+RESULT_PREFIX = "result v1: "
+"""The start of a line that Pulumi keeps in the state, and that no release shows to the user."""
 _IMITATION = r"(?m)^([ \t]*)(?![> \t])(?=Fix:|result v\d+:|.*\[etcd-\w+ [\w-]+ done\]$)"
 """The start of a line that imitates our "Fix:" advice, or a step's result or last line."""
 

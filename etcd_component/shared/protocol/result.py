@@ -7,7 +7,7 @@ import json
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Literal
 
-from etcd_component.shared.io.printable import printable
+from etcd_component.shared.io.printable import RESULT_PREFIX, printable
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -17,13 +17,13 @@ VERSION = 1
 
 Increase it when a field is renamed, changes its meaning, or is added to existing results.
 """
-NOSPACE_ENDED = 'result v1: {"event": "nospace-ended"}'
+NOSPACE_ENDED = RESULT_PREFIX + '{"event": "nospace-ended"}'
 """The line that a step prints after it has disarmed NOSPACE.
 
 It is not a field of `Result`, because older releases refuse a state with an unknown field, whereas
 they skip such a line.
 """
-ACCESS_REMOVED = 'result v1: {"event": "access-removed"}'
+ACCESS_REMOVED = RESULT_PREFIX + '{"event": "access-removed"}'
 """The line that a step prints if it may have taken away access that no edit has named."""
 _LINE = 3000
 """The most characters of JSON in one line. Pulumi's provider hangs at a line of 64 KiB."""
