@@ -62,6 +62,8 @@ class EngineRun:
     copy_guard: last_whole_state.CopyGuard | None = None
     """The keeper of the last whole state, in an update with `state_files`."""
 
+    has_recovery: bool = False
+    """Whether a review has found a recovery, which no later refusal may interrupt."""
     has_acted: bool = False
     """Whether this run may have changed a machine so far.
 

@@ -60,14 +60,6 @@ class Route:
     """
 
 
-@dataclass(slots=True)
-class KeyPolicy:
-    """Which private keys the steps of a run may store, besides those of `model.unnamed_keys`."""
-
-    admits_unnamed: bool = False
-    """Whether a review has found a recovery, which must not wait for an SSH agent."""
-
-
 def record_format(parent: pulumi.Resource, name: str, transport: Transport) -> FormatRecord | None:
     """Record that a component uses OpenSSH, so that earlier releases refuse its state.
 
@@ -232,7 +224,7 @@ def _storable(login: Login) -> Login:
         line = current.invoked.line
         if line.command and not line.is_update:
             return unnamed_keys.omit(login)  # A destroy or a refresh uses the recorded logins.
-        if not current.state(KeyPolicy).admits_unnamed:
+        if not current.has_recovery:  # A recovery must not wait for an SSH agent.
             raise display.run_error(key.refusal())
     return login
 

@@ -63,10 +63,11 @@ def try_connections(plan: StackPlan) -> StackPlan:
         return plan
     has_sudo = any(node.login.sudo for node in plan.configuration.nodes.values())
     plan = sudo_settings.observe_nodes(plan, has_changes=has_sudo and _has_changes(plan))
-    findings = engine_run.current().state(SudoFindings)
+    run = engine_run.current()
+    findings = run.state(SudoFindings)
     findings.settings |= plan.observed.sudo
     findings.was_served = plan.previous.has_sent_secrets_to
-    findings.has_recovery |= recovery.is_exempt(plan)
+    run.has_recovery |= recovery.is_exempt(plan)
     return plan
 
 

@@ -32,7 +32,6 @@ from etcd_component.preview.changes.summary import summarize
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, run
 from etcd_component.resources.engine.declarations import Declarations
-from etcd_component.resources.engine.transport import KeyPolicy
 from etcd_component.resources.messages import node_warnings
 from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.resources.review import (
@@ -207,8 +206,7 @@ class UpdateReview:
             for plan in self._plan.clusters
         }
         self._run.state(ReviewedClusters).update(self.results)
-        if is_exempt(self._plan):
-            self._run.state(KeyPolicy).admits_unnamed = True
+        self._run.has_recovery |= is_exempt(self._plan)
 
     def _start_reading_patroni(self, plan: ClusterPlan) -> PatroniBaseline | None:
         """In an update, read Patroni's keys in a thread while the resources are registered."""

@@ -24,7 +24,6 @@ from etcd_component.resources.engine.registered_steps import RegisteredSteps
 from etcd_component.resources.engine.run import EngineRun, stack_name
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.result import ReviewedClusters, ReviewResult
-from etcd_component.resources.review.sudo_findings import SudoFindings
 from etcd_component.ssh.sudo import sudo_password
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.secrets_provider import SecretsProvider
@@ -79,7 +78,7 @@ def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
         commands=frozenset(run.state(RegisteredSteps).names),
         has_prerequisites=declarations.has_prerequisites,
         can_check_restores=bool(run.previous.resources) or not sdk.is_mocked(),
-        has_recovery=run.state(SudoFindings).has_recovery,
+        has_recovery=run.has_recovery,
         has_sudo_password=sudo_password.is_given(),
         stack=stack_name(),
     )

@@ -16,8 +16,6 @@ class SudoFindings:
     """The answers of the machines, so that the delivery need not ask them again."""
     was_served: Callable[[Node], bool] = lambda _: False
     """A function that says whether an earlier update has sent secrets to a machine."""
-    has_recovery: bool = False
-    """Whether a cluster is being recovered, which the refusal of a later review would interrupt."""
 
     def check_server(self, server: Node) -> Node:
         """Return a client's server, with its login blocked if sudo may record its first secret.
