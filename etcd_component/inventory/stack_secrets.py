@@ -186,7 +186,7 @@ def check_site(
 def _loses_encryption(cluster: ClusterBuilder, site: Located) -> bool:
     """Return whether backups are unencrypted only because they lack the site file's passphrase."""
     backup = cluster.settings.backup
-    if not backup or backup.encrypted_for or backup.allows_plain:
+    if not backup or backup.is_encrypted or backup.allows_plain:
         return False
     return not is_declined(site.value[cluster.name]["etcd_backup"]["passphrase"])
 

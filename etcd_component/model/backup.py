@@ -67,6 +67,11 @@ class Backup:
     """Whether `key` was derived from the text of an unfilled reference, such as `${NAME}`."""
 
     @property
+    def is_encrypted(self) -> bool:
+        """Whether backups are encrypted. Unlike `encrypted_for`, this derives no key."""
+        return bool(self.recipients or self.key)
+
+    @property
     def encrypted_for(self) -> tuple[str, ...]:
         """Public keys of age; empty: backups are not encrypted."""
         return (*self.recipients, *((self.key.recipient,) if self.key else ()))
@@ -75,7 +80,7 @@ class Backup:
     def plain_offsite_targets(self) -> tuple[str, ...]:
         """The names of the S3 and SFTP targets, if backups are not encrypted."""
         offsite = (target.name for target in self.targets if target.kind != "directory")
-        return () if self.encrypted_for else tuple(offsite)
+        return () if self.is_encrypted else tuple(offsite)
 
     @property
     def has_directory(self) -> bool:

@@ -62,7 +62,7 @@ def _kubernetes_warnings(settings: Settings) -> Iterator[str]:
             f"Kubernetes has the role root, so it can change the keys of {join_words(others)}, and"
             " it drops their history every five minutes. Give it a cluster of its own"
         )
-    if settings.backup and not settings.backup.encrypted_for:
+    if settings.backup and not settings.backup.is_encrypted:
         yield Text(
             "the backups are not encrypted, and hold the Secrets of Kubernetes. Set a passphrase"
             " or recipients in {etcd_backup}"

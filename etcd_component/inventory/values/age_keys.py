@@ -2,6 +2,8 @@
 
 import hashlib
 import unicodedata
+from dataclasses import astuple
+from functools import cached_property
 from typing import Any, Literal
 
 from bech32 import bech32_decode, bech32_encode, convertbits
@@ -63,9 +65,36 @@ def read_passphrase_or_false(value: Any) -> str | Literal[False]:
 
 
 def derive(passphrase: str) -> AgeKey:
-    """Derive the key pair of a passphrase from `read_passphrase`."""
-    cost = {"n": _COST, "r": 8, "p": 1, "maxmem": 2 * 128 * 8 * _COST}
-    return _pair(hashlib.scrypt(passphrase.encode(), salt=_SALT, dklen=_KEY_BYTES, **cost))
+    """Return the key pair of a passphrase from `read_passphrase`; its first use derives it."""
+    return _LazyKey(passphrase)
+
+
+class _LazyKey(AgeKey):
+    """A key pair that is derived on first use, because most commands never use it."""
+
+    _passphrase: str
+
+    def __init__(self, passphrase: str) -> None:
+        object.__setattr__(self, "_passphrase", passphrase)  # The class is frozen.
+
+    @cached_property
+    def _derived(self) -> AgeKey:
+        cost = {"n": _COST, "r": 8, "p": 1, "maxmem": 2 * 128 * 8 * _COST}
+        secret = hashlib.scrypt(self._passphrase.encode(), salt=_SALT, dklen=_KEY_BYTES, **cost)
+        return _pair(secret)
+
+    @cached_property
+    def recipient(self) -> str:
+        return self._derived.recipient
+
+    @cached_property
+    def identity(self) -> str:
+        return self._derived.identity
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, AgeKey) and astuple(self) == astuple(other)
+
+    __hash__ = AgeKey.__hash__
 
 
 def from_identity(value: Any) -> AgeKey:

@@ -61,7 +61,7 @@ def derived(context, monkeypatch):
     return runs
 
 
-def test_each_load_derives_each_passphrase_once(derived):
+def test_each_load_derives_each_passphrase_once_and_only_for_a_use(derived):
     other = f"another {PASSPHRASE}"
     restore = {"from": "latest", "number": 1, "passphrase": f"{PASSPHRASE}\n"}
     groups = {
@@ -78,6 +78,9 @@ def test_each_load_derives_each_passphrase_once(derived):
     for _ in range(2):
         derived.clear()
         plan = inventory.load({"inventory": groups, "secrets": secrets}.get, {}, offline=True)
+        assert not derived
+        for each in plan.clusters:
+            assert all(key.recipient and key.identity for key in each.settings.restore.keys)
         assert sorted(derived) == [other, PASSPHRASE]
     own, shared = map(age_keys.from_passphrase, (other, PASSPHRASE))
     assert [each.settings.backup.key for each in plan.clusters] == [shared, own, shared]
@@ -91,5 +94,6 @@ def test_arguments_derive_a_known_passphrase_once(derived, passphrase, runs):
         "backup": {"passphrase": passphrase},
         "restore": {"from": "latest", "number": 1, "passphrase": passphrase},
     }
-    load_arguments("etcd", values, {}, previous=StackRecord(), offline=True)
+    loaded = load_arguments("etcd", values, {}, previous=StackRecord(), offline=True)
+    assert all(key.recipient for key in loaded.clusters[0].settings.restore.keys)
     assert len(derived) == runs
