@@ -13,7 +13,7 @@ from etcd_component.etcd_api.call_log import logged
 from etcd_component.etcd_api.connection import Connection, decode_json, headers, read_body
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
 _BATCH = 100
 """The requests per round trip.
@@ -72,6 +72,17 @@ class Caller:
         fields = {"Host": host, "Content-Length": len(content), **headers(self.token)}
         lines = (f"{name}: {value}" for name, value in fields.items())
         return "\r\n".join([f"POST /v3/{method} HTTP/1.1", *lines, "", content]).encode()
+
+
+def call_each(
+    call: Callable[[str, Mapping[str, Any]], Mapping[str, Any]],
+    method: str,
+    bodies: Sequence[Mapping[str, Any]],
+) -> Sequence[Mapping[str, Any]]:
+    """Call a read-only method once for each body, in few round trips if `call` is a Caller."""
+    if isinstance(call, Caller):
+        return call.call_pipelined(method, bodies)
+    return [call(method, body) for body in bodies]
 
 
 class _SharedBuffer(io.BufferedReader):

@@ -9,7 +9,7 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.etcd_api.caller import Caller
+from etcd_component.etcd_api.caller import call_each
 from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, Passing
 from etcd_component.shared.patroni import parser
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
@@ -58,10 +58,8 @@ def _read(call: Call, hints: Collection[str], *, leases: bool, is_stale: bool) -
 
 def _query_leases(call: Call, servers: Sequence[Server]) -> dict[int, Mapping[str, Any]]:
     leases = [each.lease for each in servers if each.lease and each.lease_age is None]
-    method, bodies = "lease/timetolive", [{"ID": str(each)} for each in leases]
-    if isinstance(call, Caller):
-        return dict(zip(leases, call.call_pipelined(method, bodies)))
-    return {lease: call(method, body) for lease, body in zip(leases, bodies)}
+    bodies = [{"ID": str(each)} for each in leases]
+    return dict(zip(leases, call_each(call, "lease/timetolive", bodies)))
 
 
 def _with_lease_ages(scope: Scope, answers: Mapping[int, Mapping[str, Any]]) -> Scope:

@@ -6,6 +6,7 @@ from typing import Any
 
 from etcd_component import model
 from etcd_component.etcd_api.auth import prefix_end
+from etcd_component.etcd_api.caller import call_each
 from etcd_component.model import ROOT
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.access.names import Names
@@ -61,19 +62,15 @@ def parse_declared(document: Mapping[str, Any]) -> UsersAndRoles | None:
 
 def fetch(call: Call) -> UsersAndRoles:
     """Return the users and roles that etcd has. Raises what `call` raises."""
-    users = call("auth/user/list", {}).get("users", [])
-    roles = call("auth/role/list", {}).get("roles", [])
+
+    def fetch_each(kind: str, field_name: str) -> Iterator[tuple[str, Mapping[str, Any]]]:
+        names = [each for each in call(f"auth/{kind}/list", {}).get(f"{kind}s", []) if each != ROOT]
+        answers = call_each(call, f"auth/{kind}/get", [{field_name: each} for each in names])
+        return zip(names, answers, strict=True)
+
     return UsersAndRoles(
-        {
-            name: frozenset(call("auth/user/get", {"name": name}).get("roles", []))
-            for name in users
-            if name != ROOT
-        },
-        {
-            name: frozenset(parse_permissions(call("auth/role/get", {"role": name})))
-            for name in roles
-            if name != ROOT
-        },
+        {name: frozenset(user.get("roles", [])) for name, user in fetch_each("user", "name")},
+        {name: frozenset(parse_permissions(role)) for name, role in fetch_each("role", "role")},
     )
 
 

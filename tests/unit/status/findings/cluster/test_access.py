@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from etcd_component import model
+from etcd_component.etcd_api.caller import Caller
 from etcd_component.model import resource_types
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import access, desired
@@ -109,3 +110,21 @@ def test_access_is_not_compared_before_an_update_has_created_it() -> None:
     assert desired_cluster.access is None
     strangers = access.UsersAndRoles({"stranger": frozenset()}, {})
     assert analyze(with_actual_access(healthy(desired_cluster), strangers)).findings == ()
+
+
+def test_the_round_trips_do_not_grow_with_the_users() -> None:
+    names, trips = [f"app-{number}" for number in range(50)], []
+
+    class Counting(Caller):
+        def __call__(self, method, body):
+            trips.append(method)
+            return {"users": ["root", *names], "roles": ["root", *names]}
+
+        def call_pipelined(self, method, bodies):
+            trips.append(method)
+            return [{"roles": [*body.values()]} for body in bodies]
+
+    found = access.fetch(Counting(None, "", 0))
+    assert found.users == {name: {name} for name in names}
+    assert [*found.roles] == names
+    assert len(trips) == 4
