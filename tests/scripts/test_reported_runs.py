@@ -116,10 +116,14 @@ def test_without_a_terminal_only_a_flag_of_the_command_is_advised(project, line)
     assert [word for word in done.stderr.split() if word.startswith("--")] == ["--yes"]
 
 
-def test_an_update_starts_pulumi_six_times(project, tmp_path):
+def test_an_update_starts_pulumi_five_times_or_less(project, tmp_path):
     (project.directory / "__main__.py").write_text(PROGRAM)
-    log = tmp_path / "log"
-    status, text = typed(project, "up", {"[y/N]": "y\n"}, ETCD_CLUSTER_LOG=str(log))
-    assert status == 0, text
-    starts = re.findall(r"\] pulumi ([a-z ]+) --.*: started", log.read_text())
-    assert starts == ["stack export", "config", "preview", "stack export", "up", "stack export"]
+
+    def starts(line, log):
+        status, text = typed(project, line, {"[y/N]": "y\n"}, ETCD_CLUSTER_LOG=str(log))
+        assert status == 0, text
+        return re.findall(r"\] pulumi ([a-z ]+) --.*: started", log.read_text())
+
+    export = "stack export"
+    assert starts("up", tmp_path / "first") == [export, "preview", export, "up", export]
+    assert starts("up --yes --skip-preview", tmp_path / "no change") == [export, "up"]

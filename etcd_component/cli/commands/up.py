@@ -6,12 +6,13 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
-from etcd_component.cli import advised_commands, secrets_provider, virtualenv
+from etcd_component.cli import advised_commands, project, secrets_provider, virtualenv
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
 from etcd_component.cli.terminal import say
 from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 from etcd_component.debug_log.errors import ignoring, log_ignored
+from etcd_component.inventory import stack_file
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 from etcd_component.state.decoding.stack import from_export
@@ -19,6 +20,8 @@ from etcd_component.state.records.stack import StackRecord
 
 MAX_BYTES: Final = 128 * 1024
 """The size limit of the variable with the stack's configuration: Linux's `MAX_ARG_STRLEN`."""
+_MOST_GROWTH: Final = 8
+"""A bound on the bytes of that variable per character of a file; `<` in an object takes seven."""
 
 
 def preview(stack: str, options: Sequence[str] = (), *, diff: bool = False) -> int:
@@ -62,6 +65,8 @@ def _check_stack_file(stack: str, options: Sequence[str], state: Mapping[str, An
     if state:
         file = PulumiCommandLine.parse(["pulumi", *options], os.environ).value("config-file")
         secrets_provider.require_current(stack, state["deployment"], Path(file) if file else None)
+    if _is_surely_small(stack):
+        return
     try:
         size = config_size(backend.configuration(stack))
     except ReportedError:
@@ -75,6 +80,20 @@ def _check_stack_file(stack: str, options: Sequence[str], state: Mapping[str, An
             f" limits it to {MAX_BYTES // 1024} KiB. Move etcd:inventory into a file, and set"
             " etcd:inventoryFile to its path."
         )
+
+
+def _is_surely_small(stack: str) -> bool:
+    """Return whether the files show that the configuration is far below the limit.
+
+    Only Pulumi knows the exact size, but it must derive the stack's key to tell it.
+    """
+    keys = stack_file.top_level_keys(stack, Path.cwd())
+    settings = stack_file.settings(stack, Path.cwd())
+    is_read = bool(settings if "config" in keys else keys)
+    # An environment of Pulumi ESC adds values that are in no file.
+    if not is_read or "environment" in keys:
+        return False
+    return len(repr((settings, project.settings().get("config")))) * _MOST_GROWTH < MAX_BYTES
 
 
 def config_size(values: Mapping[str, str]) -> int:

@@ -174,8 +174,8 @@ class ProgressReport:
     ) -> None:
         """Print everything that was held for the end, the most important last.
 
-        `on_success` may print more after the outcome of an update, before its warnings and
-        remaining tasks.
+        `on_success` may print more after the outcome of an update that has changed a resource,
+        before its warnings and remaining tasks.
         """
         self._steps.abandon_all()
         if self._is_preview and (action := self._messages.summary(has_succeeded=not status)):
@@ -194,7 +194,7 @@ class ProgressReport:
         outcome = "\n\n".join(filter(None, self._outcome(is_applied=is_applied)))
         if outcome:
             terminal.paragraphs(("" if self._is_preview else "\n") + outcome)
-        if on_success and is_applied and not self._is_preview:
+        if on_success and is_applied and listed and not self._is_preview:
             on_success()
         closing = [
             self._messages.closing_lines(has_succeeded=is_applied),

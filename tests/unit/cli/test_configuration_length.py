@@ -60,3 +60,28 @@ def test_a_stack_without_a_readable_configuration_is_no_error(
 
     monkeypatch.setattr(backend, "configuration", refuse)
     assert main() == 0
+
+
+@pytest.mark.parametrize(
+    ("project", "stack", "is_asked"),
+    [
+        ("", "config: { etcd:sshUser: dba }", False),
+        ("", "encryptionsalt: v1:salt", False),
+        ("", "config: [", True),
+        ("", "config: { etcd:sshUser: dba }\nenvironment: [shared]", True),
+        ("", f"config: {{ etcd:inventory: {{ a: {'<' * (MAX_BYTES // 7)} }} }}", True),
+        ("", f"config: {{ a: &a {'x' * 1024}, b: [{'*a,' * 128}] }}", True),
+        (f"config: {{ a: {'x' * MAX_BYTES} }}", "config: { etcd:sshUser: dba }", True),
+    ],
+    ids=["small", "no settings", "invalid", "environment", "escapes", "aliases", "project"],
+)
+def test_pulumi_is_asked_only_if_the_files_leave_a_doubt(
+    monkeypatch, tmp_path, project, stack, is_asked
+):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "Pulumi.yaml").write_text(f"name: etcd\n{project}")
+    (tmp_path / "Pulumi.prod.yaml").write_text(stack)
+    asked = []
+    monkeypatch.setattr(backend, "configuration", lambda name: asked.append(name) or {})
+    assert main() == 0
+    assert bool(asked) is is_asked
