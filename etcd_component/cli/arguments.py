@@ -5,7 +5,7 @@ import shutil
 from pathlib import Path
 from typing import Any, Final, NoReturn
 
-from etcd_component.cli import installation, project, suggestions, terminal
+from etcd_component.cli import project, suggestions, terminal
 from etcd_component.cli.command_table import COMMANDS, GROUPS, PASS_ON, PASSWORD_FLAGS, PROGRAM
 from etcd_component.cli.examples import EXAMPLES
 from etcd_component.command_lines.stack_name import StackName
@@ -219,6 +219,8 @@ class _MainParser(_Parser):
 
 def main_parser() -> _Parser:
     """Return the parser for a command line without a command."""
+    from etcd_component.cli import installation  # Its libraries would slow down every command.
+
     parser = _MainParser(prog=PROGRAM)
     parser.add_argument("--version", action="version", version=f"%(prog)s {installation.version()}")
     return parser

@@ -1,7 +1,6 @@
 """The command line, `etcd-cluster`. A command's module is imported when it runs, to start fast."""
 
 import contextlib
-import importlib
 import os
 import signal
 import sys
@@ -10,7 +9,7 @@ from typing import Any
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
-from etcd_component.cli import advised_commands, verbose
+from etcd_component.cli import advised_commands, startup, verbose
 from etcd_component.cli.arguments import UNREADABLE, parse
 from etcd_component.cli.project import selected_namesake, selected_stack
 from etcd_component.cli.terminal import replace_closed_streams, say
@@ -53,7 +52,6 @@ def _run_with_log(arguments: dict[str, Any]) -> int:
 
 def _run(arguments: dict[str, Any]) -> int:
     name, function, failure = (arguments.pop(key) for key in ("command", "function", "failure"))
-    module, _, function = function.partition(".")
     # Turn SIGTERM and SIGHUP into an exception, so that the cleanup code runs and removes temporary
     # files with private keys.
     for signal_number in (signal.SIGTERM, signal.SIGHUP):
@@ -65,8 +63,7 @@ def _run(arguments: dict[str, Any]) -> int:
             _warn_of_namesake(arguments["stack"])
         if arguments.get("stack", "") is None and not arguments.get("passphrase_file"):
             arguments["stack"] = selected_stack()
-        run = getattr(importlib.import_module(f"{__package__}.commands.{module}"), function)
-        with _reporting_local_failures():
+        with _reporting_local_failures(), startup.prepare(name, function, arguments) as run:
             if "asks_sudo" not in arguments:
                 return run(**arguments) or 0
             from etcd_component.cli.prompts import askpass

@@ -5,8 +5,6 @@ from collections.abc import Collection
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from etcd_component.command_lines.stack_name import StackName
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
@@ -25,12 +23,7 @@ def settings() -> dict[str, Any]:
 
     Pulumi reports an invalid file itself.
     """
-    path = file()
-    try:
-        return dict(yaml.safe_load(path.read_bytes())) if path else {}
-    except (OSError, yaml.YAMLError, TypeError, ValueError):
-        log_ignored()
-        return {}
+    return files.project_settings()
 
 
 def stacks() -> list[str]:
@@ -45,6 +38,11 @@ def stacks() -> list[str]:
 def parse_stack_name(stack: str) -> StackName:
     """Return the parts of a stack's name. Its project is by default that of the project file."""
     return StackName.parse(stack, str(settings().get("name", "")))
+
+
+def is_own(stack: str) -> bool:
+    """Return whether a stack's name belongs to this project, which then has its configuration."""
+    return bool(file()) and parse_stack_name(stack).project == settings().get("name")
 
 
 def has_stack(stack: str) -> bool:

@@ -74,9 +74,7 @@ class Stack:
     @cached_property
     def values(self) -> Mapping[str, str]:
         """The stack's configuration by full key; empty outside its project."""
-        own = project.parse_stack_name(self.name).project
-        is_here = project.file() and own == project.settings().get("name")
-        return backend.configuration(self.name) if is_here else {}
+        return backend.configuration(self.name) if project.is_own(self.name) else {}
 
     @cached_property
     def _get(self) -> GetSetting:

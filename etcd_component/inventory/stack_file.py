@@ -8,6 +8,7 @@ behave alike.
 
 import re
 from collections.abc import Hashable, Iterator, Mapping
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -62,7 +63,7 @@ def require_valid_yaml(file: Path) -> None:
     with ignoring(OSError, UndecodableError, yaml_nodes.Unreadable):
         text = _read(file)
         try:
-            yaml_nodes.compose(text)
+            _compose(text)
         except yaml.YAMLError as error:
             raise yaml_files.syntax_error(file, text, error) from None
 
@@ -170,9 +171,15 @@ def _read(file: Path) -> str:
     return decode(file.read_bytes()) if file.is_file() else ""
 
 
+@lru_cache(maxsize=2)
+def _compose(text: str) -> yaml.Node | None:
+    """Parse the project's or the stack's file once, although a run reads each several times."""
+    return yaml_nodes.compose(text)
+
+
 def _document(file: Path) -> Mapping[str, yaml.Node]:
     try:
-        return _children(yaml_nodes.compose(_read(file)))
+        return _children(_compose(_read(file)))
     except (OSError, UndecodableError, yaml.YAMLError, yaml_nodes.Unreadable):
         log_ignored()
         return {}

@@ -8,17 +8,19 @@ import json
 import os
 import subprocess
 import tempfile
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, nullcontext
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, nullcontext
+from contextvars import ContextVar
+from enum import Enum
 from pathlib import Path
+from subprocess import DEVNULL, PIPE
 from typing import Any
 
 from etcd_component.advice.text import Text
 from etcd_component.debug_log import children
-from etcd_component.debug_log.errors import log_ignored
+from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import is_foreign
-from etcd_component.state import formats
 from etcd_component.state.local import damage, files, room
 from etcd_component.state.local.last_copy import Keeper
 
@@ -38,6 +40,18 @@ _NO_ACCESS = {
 _FULL_NAMES = "--fully-qualify-stack-names"
 _SECONDS = 120
 """The timeout of one command. It allows for a remote backend."""
+
+
+class StackQuery(Enum):
+    """The arguments of a `pulumi` command that only reads."""
+
+    STATE = ("stack", "export", "--show-secrets")
+    ENCRYPTED_STATE = ("stack", "export")
+    CONFIGURATION = ("config", "--json", "--show-secrets")
+
+
+_STARTED: ContextVar[dict[tuple[str, ...], subprocess.Popen[str]]] = ContextVar("started")
+"""The processes of `read_ahead` whose output is still unused, by their command lines."""
 
 
 class PulumiError(ReportedError):
@@ -62,6 +76,24 @@ def advise_on_access(error: str) -> str:
     return next((advice for part, advice in _NO_ACCESS.items() if part in error), "")
 
 
+@contextmanager
+def read_ahead(stack: str, queries: Iterable[StackQuery]) -> Iterator[None]:
+    """Start the queries at once, so that Pulumi works while the caller does something else.
+
+    Within the context, the first call that needs a query's answer takes it from that process. So
+    the caller must not change the stack before that call. Unused processes are killed at the end.
+    """
+    started: dict[tuple[str, ...], subprocess.Popen[str]] = {}
+    with ExitStack() as context:
+        context.callback(_STARTED.reset, _STARTED.set(started))
+        for line in (_command_line(stack, each.value) for each in queries):
+            with ignoring(OSError):  # The call that needs the answer tries again, and reports it.
+                process = children.start(line, stdin=DEVNULL, stdout=PIPE, stderr=PIPE, text=True)
+                started[line] = context.enter_context(process)
+                context.callback(process.kill)
+        yield
+
+
 def export_state(
     stack: str,
     *,
@@ -76,7 +108,10 @@ def export_state(
     replaces the environment of this process. Raises UnknownFormat unless `any_format` is set, so
     that no caller misreads a state.
     """
-    arguments = ["stack", "export", *(["--show-secrets"] if secrets else [])]
+    # Import it only here, so that `read_ahead` need not wait for the decoders that it loads.
+    from etcd_component.state import formats
+
+    arguments = (StackQuery.STATE if secrets else StackQuery.ENCRYPTED_STATE).value
     text = _pulumi(stack, "read the state", arguments, seconds=seconds, environment=environment)
     try:
         exported = json.loads(text)
@@ -138,8 +173,7 @@ def protecting_state(stack: str, *, watch: bool = False) -> Iterator[None]:
 
 def configuration(stack: str) -> Mapping[str, str]:
     """Return the configuration by key, with secrets in plain text and objects as JSON."""
-    arguments = ["config", "--json", "--show-secrets"]
-    values = json.loads(_pulumi(stack, "read the configuration", arguments))
+    values = json.loads(_pulumi(stack, "read the configuration", StackQuery.CONFIGURATION.value))
     return {key: value.get("value", "") for key, value in values.items()}
 
 
@@ -186,15 +220,7 @@ def _pulumi(
 ) -> str:
     """Run a `pulumi` command and return its standard output. `action` names it in errors."""
     try:
-        process = children.run(
-            ["pulumi", *arguments, "--stack", stack, "--non-interactive"],
-            input=stdin,
-            capture_output=True,
-            text=True,
-            check=False,
-            timeout=seconds,
-            env=environment,
-        )
+        process = _run(_command_line(stack, arguments), stdin, seconds, environment)
     except FileNotFoundError:
         raise ReportedError(NOT_INSTALLED) from None
     except subprocess.TimeoutExpired:
@@ -211,3 +237,25 @@ def _pulumi(
     if found := files.locate(stack, environment=environment or os.environ):
         reason = damage.explain(found, stack, reason) or reason
     raise PulumiError(stack, action, reason)
+
+
+def _command_line(stack: str, arguments: Sequence[str]) -> tuple[str, ...]:
+    return "pulumi", *arguments, "--stack", stack, "--non-interactive"
+
+
+def _run(
+    line: tuple[str, ...], stdin: str, seconds: float, environment: Mapping[str, str] | None
+) -> subprocess.CompletedProcess[str]:
+    """Run a command, or wait for the process that `read_ahead` has started for it."""
+    if environment is None and (process := _STARTED.get({}).pop(line, None)):
+        output = process.communicate(timeout=seconds)
+        return subprocess.CompletedProcess(line, process.returncode, *output)
+    return children.run(
+        [*line],
+        input=stdin,
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=seconds,
+        env=environment,
+    )

@@ -9,8 +9,6 @@ from dataclasses import dataclass, field
 from typing import Any, cast
 from urllib.parse import urlsplit
 
-import yaml
-
 from etcd_component import model
 from etcd_component.debug_log.errors import expecting
 from etcd_component.etcd_api.auth import CERT_SUFFIX
@@ -19,6 +17,7 @@ from etcd_component.model.etcd_keys import key_of
 from etcd_component.model.login import Login
 from etcd_component.model.rbac import NO_KEYS, LoginMethod
 from etcd_component.model.settings import Install
+from etcd_component.render import yaml_text
 from etcd_component.shared.values.parsing import as_number, first_group
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.cluster import ClusterRecord
@@ -63,7 +62,7 @@ def clusters(previous: StackRecord, outputs: Mapping[str, Any]) -> Iterator[mode
     """
     for name, record in previous.clusters.items():
         configs = {
-            member: yaml.safe_load(text)
+            member: yaml_text.load(text)
             for member in record.present
             if (text := record.instance(member).etcd_config)
         }

@@ -29,6 +29,8 @@ def has_ciphertext(value: Any) -> bool:
 
 def replace_secrets(value: Any, convert: Callable[[Any], Any]) -> Any:
     """Return the value with each secret replaced by the result of `convert`, at any depth."""
+    if isinstance(value, str):  # Most values are text, and the check for a Mapping is slow.
+        return value
     if is_secret(value):
         return convert(value)
     if isinstance(value, Mapping):

@@ -1,5 +1,6 @@
 """Fixtures of the unit tests: inventories without network access."""
 
+import contextlib
 import gc
 import textwrap
 from collections.abc import Callable
@@ -22,6 +23,7 @@ from etcd_component.shared.io import output
 from etcd_component.ssh.credentials import identities
 from etcd_component.ssh.settings import config as ssh_config
 from etcd_component.ssh.sudo.sudo_listing import SudoSettings
+from etcd_component.state import backend
 from etcd_component.status.collect import signs_of_life
 from tests.support.servers.loopback import only_loopback  # noqa: F401 - a fixture
 from tests.unit.helpers.model.loading import load_clusters
@@ -70,6 +72,14 @@ def no_sudo_listings(monkeypatch):
     """Asking sudo would connect to the made-up addresses of the tests. Return the real function."""
     real = sudo_probe.ask
     monkeypatch.setattr(sudo_probe, "ask", lambda *_: SudoSettings())
+    return real
+
+
+@pytest.fixture(autouse=True)
+def no_read_ahead(monkeypatch):
+    """It would start the real `pulumi` beside a faked backend. Return the real function."""
+    real = backend.read_ahead
+    monkeypatch.setattr(backend, "read_ahead", lambda *_: contextlib.nullcontext())
     return real
 
 

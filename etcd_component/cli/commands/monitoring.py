@@ -6,9 +6,7 @@ from pathlib import Path
 
 from etcd_component.cli import atomic_write, project, terminal
 from etcd_component.cli.commands import outputs
-from etcd_component.cli.stack import check_flag
 from etcd_component.command_lines.stack_name import StackName
-from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.monitor import RUNBOOK_URL
@@ -25,7 +23,7 @@ def run(stack: str, directory: Path, at: str | None, runbook_url: str | None) ->
     `at` is their directory on the machine that reads them, by default the same. `runbook_url` is
     by default the stack's. Raises ReportedError.
     """
-    url = check_flag("--runbook-url", KEYS["etcd_runbook_url"], runbook_url) if runbook_url else ""
+    url = _check_runbook_url(runbook_url) if runbook_url else ""
     values = outputs.read_revealed(stack)
     files = bundle.files(
         [from_json(MonitoredCluster, each) for _, each in sorted(values["monitoring"].items())],
@@ -49,6 +47,14 @@ def run(stack: str, directory: Path, at: str | None, runbook_url: str | None) ->
     lists = {"wrote": written, "removed": removed}
     results = "; ".join(f"{verb} {', '.join(paths)}" for verb, paths in lists.items() if paths)
     terminal.show(f"{results or 'all files are up to date'} ({directory})")
+
+
+def _check_runbook_url(url: str) -> str:
+    # Import the inventory's readers only for this flag, because they are slow to load.
+    from etcd_component.cli.stack import check_flag
+    from etcd_component.inventory.stack_config import KEYS
+
+    return str(check_flag("--runbook-url", KEYS["etcd_runbook_url"], url))
 
 
 def _previous_files(directory: Path, stack: str) -> list[str]:

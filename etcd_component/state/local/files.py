@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 from urllib.parse import parse_qs, unquote
 
 import yaml
@@ -87,7 +87,7 @@ def locate(
     `start` and `environment` are the working directory and the variables of `pulumi`.
     """
     start = start or Path.cwd()
-    settings = _project_settings(start)
+    settings = project_settings(start)
     root = _root(backend_url(settings, environment), start)
     parts = StackName.parse(stack, str(settings.get("name", "")))
     if root is None or parts.organization or not parts.project:
@@ -118,7 +118,8 @@ def backend_url(settings: Mapping[str, object], environment: Mapping[str, str]) 
     return str(url or read_login_backend(environment))
 
 
-def _project_settings(start: Path) -> Mapping[str, object]:
+def project_settings(start: Path | None = None) -> dict[str, Any]:
+    """Return the content of the project file above `start`; empty if it is missing or invalid."""
     # The parser in Python would take 20 ms of each run for the declared settings.
     loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
     if file := paths.project_file(start):

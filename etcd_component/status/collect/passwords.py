@@ -8,7 +8,6 @@ from etcd_component.debug_log.errors import ignoring
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.model.errors import ReportedError
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.status.collect import desired, scopes
 
 
 def find_accepted(record: ClusterRecord) -> dict[str, str]:
@@ -20,8 +19,13 @@ def find_accepted(record: ClusterRecord) -> dict[str, str]:
     passwords = record.access.working_passwords
     possible = {user: record.access.possible_passwords(user) for user in passwords}
     doubtful = {user: each for user, each in possible.items() if len(each) > 1}
+    if not doubtful:
+        return passwords
+    # These load the planner and the SSH client, which takes as long as the export of the state.
+    from etcd_component.status.collect import desired, scopes
+
     with ignoring(ApiError, ReportedError):
-        if doubtful and (cluster := desired.build_if_formed(record)):
+        if cluster := desired.build_if_formed(record):
             with scopes.ScopeReader(cluster, {}) as reader:
                 for user, candidates in doubtful.items():
                     working = (each for each in candidates if reader.accepts(user, each))

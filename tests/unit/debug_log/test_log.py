@@ -113,8 +113,9 @@ def test_an_ignored_error_has_only_its_type_and_place(root_log):
         int(SECRET)
     with pytest.raises(json.JSONDecodeError), ignoring(OSError):
         json.loads("")
-    assert [re.sub(r":\d+", "", each) for each in root_log.messages] == [
-        "continuing after ParserError at etcd_component.cli.project, raised at yaml.parser",
+    # PyYAML's module depends on whether it has libyaml.
+    assert [re.sub(r":\d+|(?<=yaml)\.\w+", "", each) for each in root_log.messages] == [
+        "continuing after ParserError at etcd_component.state.local.files, raised at yaml",
         f"continuing after ValueError at {__name__}",
     ]
 

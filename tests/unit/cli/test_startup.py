@@ -1,0 +1,171 @@
+"""A command loads, reads and derives only what it uses, and Pulumi works during its imports."""
+
+import hashlib
+import json
+import os
+import signal
+import subprocess
+import sys
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from etcd_component import inventory
+from etcd_component.cli.commands import backups
+from etcd_component.debug_log import children
+from etcd_component.inventory import stack_file
+from etcd_component.inventory.reading import yaml_nodes
+from etcd_component.model import Client, Permission
+from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend
+from etcd_component.state.backend import StackQuery
+from tests.unit.cli.stacks import state_of
+from tests.unit.helpers.program.recording import cluster, recorded
+
+ROOT = Path(__file__).parents[3]
+PULUMI = """#!/bin/sh
+echo "$1" >>calls
+[ -e hang ] && exec tail -f /dev/null
+exec cat "$1.json"
+"""
+WATCHED_RUN = """
+import json, sys
+loaded_at_start = []
+def watch(event, _):
+    if event == "subprocess.Popen":
+        loaded_at_start.append([*sys.modules])
+sys.addaudithook(watch)
+from etcd_component.cli.main import main
+status = main()
+json.dump([[*sys.modules], *loaded_at_start], open("modules.json", "w"))
+sys.exit(status)
+"""
+PLANNER = ("plan", "inventory", "observe", "preview", "resources", "ssh.client")
+INVENTORY = {
+    "etcd": {
+        "hosts": {"node.invalid": {"etcd_seq": 1}},
+        "vars": {"etcd_cluster": "etcd", "etcd_backup": {"passphrase": "long enough for a test"}},
+    }
+}
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    """A project whose `pulumi` prints a file, for an empty state and an inventory."""
+    (tmp_path / "Pulumi.yaml").write_text("name: etcd\n")
+    (tmp_path / "stack.json").write_text('{"deployment": {}}')
+    setting = {"etcd:inventory": {"value": json.dumps(INVENTORY)}}
+    (tmp_path / "config.json").write_text(json.dumps(setting))
+    (tmp_path / "pulumi").write_text(PULUMI)
+    (tmp_path / "pulumi").chmod(0o755)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    monkeypatch.setenv("PULUMI_BACKEND_URL", "mem://")
+    monkeypatch.setenv("XDG_RUNTIME_DIR", str(tmp_path))
+    monkeypatch.setenv("PYTHONPATH", str(ROOT), prepend=":")
+    monkeypatch.delenv("ETCD_SITE", raising=False)
+
+
+@pytest.fixture(scope="module")
+def state():
+    client = Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/"))
+    return json.dumps(state_of(recorded(cluster(1, clients=(client,)))))
+
+
+def calls():
+    return sorted(Path("calls").read_text().split())
+
+
+def watched(line):
+    """Run a command. Return its modules at the end, and at the start of each process."""
+    subprocess.run([sys.executable, "-c", WATCHED_RUN, *line.split()], check=True)
+    return json.loads(Path("modules.json").read_text())
+
+
+def among(modules, *packages):
+    prefixes = tuple(f"etcd_component.{each}." for each in packages)
+    return [each for each in modules if f"{each}.".startswith(prefixes)]
+
+
+@pytest.mark.parametrize(
+    "line", ["outputs prod", "etcdctl prod", "client prod pg ./out", "monitoring prod ./out"]
+)
+def test_stored_values_need_one_early_export_and_no_planner(line, state):
+    Path("stack.json").write_text(state)
+    at_end, at_export = watched(line)
+    assert not among(at_end, *PLANNER)
+    assert among(at_end, "cli.commands", "state.decoding")
+    assert not among(at_export, "cli.commands", "state.decoding")
+    assert calls() == ["stack"]
+
+
+def test_an_answer_that_was_read_ahead_is_used_once_and_for_its_own_query(no_read_ahead):
+    with no_read_ahead("prod", [StackQuery.STATE]):
+        backend.export_state("prod")
+        assert len(calls()) == 1
+        Path("stack.json").write_text('{"deployment": {"newer": true}}')
+        assert backend.export_state("prod")["deployment"] == {"newer": True}
+    with no_read_ahead("prod", [StackQuery.STATE]):
+        backend.export_state("other")
+        backend.export_state("prod", secrets=False)
+        backend.export_state("prod")
+    assert len(calls()) == 5
+
+
+def test_a_failure_of_a_query_is_reported_where_its_answer_is_needed(no_read_ahead, monkeypatch):
+    Path("stack.json").unlink()
+    with (
+        no_read_ahead("prod", [StackQuery.STATE]),
+        pytest.raises(backend.PulumiError, match="cat: "),
+    ):
+        backend.export_state("prod")
+    monkeypatch.setenv("PATH", "/nonexistent")
+    with (
+        no_read_ahead("prod", [StackQuery.STATE]),
+        pytest.raises(ReportedError, match="not on PATH"),
+    ):
+        backend.export_state("prod")
+
+
+def test_queries_that_hang_time_out_and_are_killed(no_read_ahead, monkeypatch):
+    Path("hang").touch()
+    started, start = [], children.start
+
+    def recording(*words, **options):
+        started.append(start(*words, **options))
+        return started[-1]
+
+    monkeypatch.setattr(children, "start", recording)
+    with (
+        no_read_ahead("prod", [StackQuery.STATE, StackQuery.CONFIGURATION]),
+        pytest.raises(backend.PulumiError, match="timed out"),
+    ):
+        backend.export_state("prod", seconds=0)
+    assert [each.returncode for each in started] == [-signal.SIGKILL] * 2
+
+
+@pytest.mark.parametrize(
+    ("command", "derivations"),
+    [(backups.show, 0), (backups.take, 0), (partial(backups.print_keys, passphrase_file=None), 1)],
+)
+def test_only_a_command_that_uses_the_key_derives_it(command, derivations, monkeypatch):
+    derived = []
+    monkeypatch.setattr(hashlib, "scrypt", lambda *words, **_: derived.append(words) or bytes(32))
+    monkeypatch.setattr(inventory, "look_up_logins", lambda *_: None)
+    for name in ("_read", "_take"):
+        monkeypatch.setattr(backups, name, lambda *_: "")
+    assert not command("prod", None)
+    assert len(derived) == derivations
+
+
+def test_the_stack_file_is_parsed_again_only_after_an_edit(tmp_path, monkeypatch):
+    parsed, compose = [], yaml_nodes.compose
+    monkeypatch.setattr(yaml_nodes, "compose", lambda text: parsed.append(text) or compose(text))
+    file = tmp_path / "Pulumi.prod.yaml"
+    for user in ("first-dba", "second-dba"):
+        file.write_text(text := f"config: {{ etcd:sshUser: {user} }}\n")
+        stack_file.require_valid_yaml(file)
+        assert not stack_file.warnings("prod", tmp_path)
+        assert stack_file.settings("prod", tmp_path) == {"sshUser": user}
+        assert parsed.count(text) == 1
