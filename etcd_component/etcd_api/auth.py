@@ -1,6 +1,9 @@
-"""The ranges of keys that permissions cover, and the names of users without a password."""
+"""The ranges of keys that permissions cover, and the names of special users."""
 
 from __future__ import annotations
+
+ROOT = "root"
+"""The built-in superuser and its role."""
 
 NO_END = b"\0"
 """The end of a range without an upper limit."""

@@ -4,6 +4,7 @@ Of this package's other folders, the model imports only `advice` (the wording of
 `etcd_api` (facts about etcd and its versions).
 """
 
+from etcd_component.etcd_api.auth import ROOT
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model.backup import AgeKey, Backup, BackupTarget, Restore, StoreKind
 from etcd_component.model.cluster import Cluster, Instance
@@ -14,7 +15,6 @@ from etcd_component.model.login import Login
 from etcd_component.model.monitor import Monitor
 from etcd_component.model.node import Node
 from etcd_component.model.rbac import (
-    ROOT,
     Client,
     Kind,
     Permission,

@@ -5,7 +5,8 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Any, Final, Literal
 
-from etcd_component.model.rbac import ROOT, User
+from etcd_component.etcd_api.auth import ROOT
+from etcd_component.model.rbac import User
 
 StoreKind = Literal["directory", "s3", "sftp"]
 

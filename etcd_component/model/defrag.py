@@ -3,7 +3,8 @@
 from dataclasses import dataclass
 from typing import Final
 
-from etcd_component.model.rbac import ROOT, User
+from etcd_component.etcd_api.auth import ROOT
+from etcd_component.model.rbac import User
 
 USER: Final = "etcd-defrag"
 """The etcd user with which the nodes' systemd timers for defragmentation log in."""

@@ -18,10 +18,6 @@ Kind = Literal["patroni", "vip-manager", "generic", "kubernetes"]
 LoginMethod = Literal["password", "certificate"]
 
 
-ROOT: Final = "root"
-"""The superuser and its role. Both always exist."""
-
-
 @dataclass(frozen=True, slots=True)
 class Permission:
     """A permission of a role: a kind of access to a key, a prefix or a range."""

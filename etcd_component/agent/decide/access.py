@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from etcd_component.etcd_api.auth import ROOT
 from etcd_component.etcd_api.errors import AlreadyExists, EtcdError, NotFound, NotGranted
 from etcd_component.shared.access.names import Names, excluding
 
@@ -17,9 +18,6 @@ if TYPE_CHECKING:
 
     from etcd_component.etcd_api.members import Member
     from etcd_component.shared.access.permissions import RangePermission
-
-ROOT = "root"
-"""The built-in user and role."""
 
 
 @dataclass(frozen=True)

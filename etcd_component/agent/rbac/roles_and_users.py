@@ -22,7 +22,7 @@ from etcd_component.agent.rbac.access import list_users_and_roles, names_of_last
 from etcd_component.agent.rbac.options import AccountOptions, DeclareOptions, check_name
 from etcd_component.agent.runtime import hold_file, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.etcd_api.auth import CERT_SUFFIX
+from etcd_component.etcd_api.auth import CERT_SUFFIX, ROOT
 from etcd_component.etcd_api.errors import (
     AlreadyExists,
     ApiError,
@@ -150,7 +150,7 @@ def _handle_unmanaged(
 
 def validate_name(kind: str, name: str) -> str:
     """Return the name of a role or user. Raises Refusal if the stack cannot declare it."""
-    if check_name(kind, name) == decide.ROOT:
+    if check_name(kind, name) == ROOT:
         refuse(
             Coded("root-is-built-in", "{kind} root is built in and cannot be declared", kind=kind)
         )

@@ -11,8 +11,8 @@ import base64
 import secrets
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.access import ROOT
 from etcd_component.agent.etcd import accounts
+from etcd_component.etcd_api.auth import ROOT
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound
 from etcd_component.shared.access.hold import Hold, interim_users
 from etcd_component.shared.io.output import Refusal, warn

@@ -5,15 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.etcd_api.auth import NO_END
+from etcd_component.etcd_api.auth import NO_END, ROOT
 from etcd_component.shared.access.permissions import parse_permissions
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from etcd_component.shared.access.permissions import RangePermission
-
-_ROOT = "root"
 
 
 @dataclass(frozen=True)
@@ -38,7 +36,7 @@ def writers(logins: Iterable[EtcdLogin], prefixes: Collection[str]) -> Iterator[
             role: granted
             for role, granted in login.roles.items()
             # Always keep the role root: it permits everything, although it lists no permissions.
-            if role == _ROOT
+            if role == ROOT
             or any(
                 _may_write(each, key)
                 for each in parse_permissions({"perm": granted})
