@@ -13,10 +13,9 @@
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_component.advice.message import Message
-from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, Node, Restore
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.errors import ConfigurationError
@@ -32,6 +31,9 @@ from etcd_component.shared.operations.operations import MAY_RECOVER, Operation
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.left_behind import LeftBehind
 from etcd_component.state.records.stack import StackRecord
+
+if TYPE_CHECKING:  # The status uses the plan's types, and needs no reader of the inventory.
+    from etcd_component.inventory import Configuration
 
 # ---- members
 
@@ -493,7 +495,7 @@ class ClusterPlan:
 class StackPlan:
     """What the update does to the clusters of one configuration."""
 
-    configuration: Configuration
+    configuration: "Configuration"
     previous: StackRecord
     now: float
     clusters: tuple[ClusterPlan, ...]

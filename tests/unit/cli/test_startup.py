@@ -100,6 +100,13 @@ def test_stored_values_need_one_early_export_and_no_planner(line, state):
     assert calls() == ["stack"]
 
 
+def test_the_status_does_not_load_the_readers_of_the_inventory():
+    code = "import sys, etcd_component.cli.commands.status; print(*sys.modules)"
+    modules = subprocess.check_output([sys.executable, "-c", code], text=True).split()
+    assert among(modules, "status.survey")
+    assert not among(modules, "inventory")
+
+
 def test_an_answer_that_was_read_ahead_is_used_once_and_for_its_own_query(no_read_ahead):
     with no_read_ahead("prod", [StackQuery.STATE]):
         backend.export_state("prod")
