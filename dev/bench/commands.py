@@ -49,7 +49,7 @@ def measure_commands(programs: Mapping[str, Site], runs: int) -> str:
         write_keys(site.access())
     large = in_turns(turns, runs)
     sizes = {"small": small, f"{_KEYS} keys, {_USERS} users": large}
-    return _as_text(
+    return as_text(
         {
             f"{size}, {name}" if len(sites) > 1 else size: columns[name]
             for size, columns in sizes.items()
@@ -58,7 +58,7 @@ def measure_commands(programs: Mapping[str, Site], runs: int) -> str:
     )
 
 
-def _as_text(columns: Columns) -> str:
+def as_text(columns: Columns) -> str:
     """Return each command's seconds, and their ratio to the export of the same run."""
 
     def cell(name: str, runs: Sequence[Figures]) -> str:

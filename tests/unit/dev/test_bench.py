@@ -2,12 +2,13 @@
 
 import socket
 import time
+from collections import defaultdict
 from functools import partial
 
 import pytest
 
 from dev import released
-from dev.bench import fleet, leftovers, life, preinstalled, servers, transports
+from dev.bench import commands, fleet, leftovers, life, preinstalled, servers, transports
 from dev.bench.fleet import Plan
 from dev.bench.link import distant
 from dev.bench.table import figures_table, spread, table
@@ -183,3 +184,12 @@ def test_a_distant_link_delays_both_directions_and_counts_only_what_is_sent():
         assert client.recv(100) == b"answer"
         assert time.monotonic() - start >= 0.1
     assert (link.sent_bytes, link.requests) == (len(request), 1)
+
+
+def test_each_command_is_compared_with_the_export_of_its_own_run():
+    runs = [
+        defaultdict(lambda: 3.0, {"stack export --show-secrets": export}) for export in (1, 2, 3)
+    ]
+    text = words(commands.as_text({"small": runs}))
+    assert "--show-secrets 2.0 (1.0-3.0) s pulumi stack export" in text
+    assert "outputs 3.0 s, 1.5 (1.0-3.0) x etcdctl" in text
