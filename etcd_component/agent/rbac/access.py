@@ -99,14 +99,15 @@ def _await_login(session: Session, instance: Instance) -> None:
 
 def _make_root(session: Session, *, enable: bool = True) -> None:
     root = session.credentials.desired
-    session.call_with_retries("auth/user/add", root, AlreadyExists)
+    existed = session.call_with_retries("auth/user/add", root, AlreadyExists) is None
     session.call_with_retries("auth/role/add", {"name": "root"}, AlreadyExists)
     session.call_with_retries("auth/user/grant", {"user": "root", "role": "root"})
     # An interrupted run may have created root with an older password, so set the password again. Do
     # this only after the grant, because of a bug in etcd 3.5 (`bucketBuffer.Range`): a member may
     # keep reading the second write of root's record after a later write, and would then skip the
     # next change of a user.
-    session.call_with_retries("auth/user/changepw", root)
+    if existed:
+        session.call_with_retries("auth/user/changepw", root)
     if enable:
         session.call_with_retries("auth/enable", {})
 

@@ -104,6 +104,14 @@ def test_password_is_not_changed_if_it_cannot_be_checked() -> None:
     assert client.methods == ["auth/user/get", "auth/authenticate"]
 
 
+def test_the_password_of_a_new_root_is_hashed_only_once() -> None:
+    etcd = Etcd({})
+    client = FakeClient(etcd)
+    access._make_root(session(client))
+    assert etcd.passwords == {"root": "desired"}
+    assert "auth/user/changepw" not in client.methods
+
+
 def test_root_is_created_after_an_interrupted_run() -> None:
     etcd = Etcd({"root": "of an earlier run"})
     client = FakeClient(etcd)
