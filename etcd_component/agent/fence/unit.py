@@ -50,7 +50,13 @@ def install(paths: Paths) -> None:
     text = _SERVICE.format(
         unit=file.name, etcd=paths.unit, cluster=paths.cluster, program=PROGRAM, etc=paths.etc
     )
-    if files.read_text(file) != text:
+    if not (file.exists() or paths.unit_file.exists()):
+        # Skip systemd's slow reload on a new machine. It follows when etcd's unit is enabled.
+        units.write({file.name: text})
+        systemd.require("enable", "-q", "--no-reload", file.name)
+        systemd.load_new(file)
+        systemd.require("restart", file.name)
+    elif files.read_text(file) != text:
         units.install({file.name: text})
     else:
         # The command `claim` calls this each time, so skip systemd's slow reload if the unit is

@@ -151,13 +151,28 @@ def test_the_service_comes_and_goes_without_touching_etcd(machine):
     units.mkdir()
     # A link may remain of a unit whose file was deleted; `enable` makes systemd read the new one.
     machine.unit = replace(machine.unit, enabled=True)
+    machine.paths.unit_file.touch()
     unit.install(machine.paths)
+    machine.paths.unit_file.unlink()
     assert ("enable", "-q", "etcd_fence.service") in machine.systemctl_calls
     assert ("restart", "etcd_fence.service") in machine.systemctl_calls
     unit.uninstall(machine.paths)
     assert not any("etcd.service" in call for call in machine.systemctl_calls)
     assert not list(units.iterdir())
     assert machine.systemctl_calls[-1] == ("daemon-reload",)
+
+
+@pytest.mark.parametrize("needs_reload", [False, True])
+def test_the_service_of_a_new_machine_starts_without_a_needless_reload(machine, needs_reload):
+    file = machine.paths.fence_unit_file
+    file.parent.mkdir()
+    machine.unit = replace(machine.unit, file=str(file), needs_reload=needs_reload)
+    unit.install(machine.paths)
+    assert machine.systemctl_calls == [
+        ("enable", "-q", "--no-reload", file.name),
+        *[("daemon-reload",)] * needs_reload,
+        ("restart", file.name),
+    ]
 
 
 def test_the_advised_rejoin_number_is_unused_also_if_the_line_was_written_anew(member, network):
