@@ -1,25 +1,29 @@
 """Imports the agent's modules from its archive, and runs each one only when it is first used.
 
 That shortens the start: every step of an update starts the agent again, and most steps use few of
-the modules that their command imports. The archive is kept in memory, because an update may replace
-the file while this program runs.
+the modules that their command imports. The archive stays open, because an update may replace the
+file while this program runs.
 """
 
 import _thread
+import fcntl
 import marshal
 import os
 import sys
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import MAGIC_NUMBER
 from types import CodeType, ModuleType
 
-_ENTRY = b"PK\x03\x04"
-_ENTRY_HEAD = 30
-"""Bytes before the name of an entry of a zip archive."""
+_END = b"PK\x05\x06"
+"""The start of the record that ends a zip archive. Only a comment follows that record."""
+_END_BYTES = 1024
+_LISTING_HEAD, _ENTRY_HEAD = 46, 30
+"""Bytes before a name: in the central directory of a zip archive, and in the entry itself."""
 _BYTE_CODE_HEAD = 16
 
 _compiled: dict[tuple[str, bytes], CodeType] = {}
-_lock = _thread.RLock()
+lock = _thread.RLock()
+"""Held while a thread runs deferred code, such as a module."""
 _running: set[int] = set()
 """The `id` of each module whose code is running, so that a nested use does not run it again."""
 
@@ -28,13 +32,17 @@ class Importer:
     """The finder and loader for an archive whose entries are not compressed."""
 
     def __init__(self, path: str) -> None:
-        """Read the archive into memory. Raises OSError."""
+        """Open the archive, and read its table of contents. Raises OSError."""
         self._path = path
         with open(path, "rb") as file:  # noqa: PTH123
-            self._entries = _entries(file.read())
+            # Leave the descriptors of the standard streams free, even if one of those is closed.
+            self._file = fcntl.fcntl(file, fcntl.F_DUPFD_CLOEXEC, 3)
+        self._entries = _entries(self._file)
 
     def find_spec(self, name: str, *_: object) -> "ModuleSpec | None":
         """Return how to load a module; None if it is not in the archive."""
+        if name == "inspect":
+            return _deferred_spec(name)
         entry = self._entry(name)
         if not entry:
             return None
@@ -54,15 +62,21 @@ class Importer:
     def get_code(self, name: str) -> CodeType:
         """Return a module's stored byte code if it is for this Python, or compile its source."""
         entry = self._entry(name)
-        stored = self._entries.get(f"{entry}c")
-        if stored and stored[: len(MAGIC_NUMBER)] == MAGIC_NUMBER:
+        stored = self._read(f"{entry}c") if f"{entry}c" in self._entries else b""
+        if stored.startswith(MAGIC_NUMBER):
             code: CodeType = marshal.loads(stored[_BYTE_CODE_HEAD:])  # noqa: S302
             return code
-        return compile_module(entry, bytes(self._entries[entry]))
+        return compile_module(entry, self._read(entry))
 
     def get_source(self, name: str) -> str:
         """Return the text of a module, for tracebacks."""
-        return bytes(self._entries[self._entry(name)]).decode()
+        return self._read(self._entry(name)).decode()
+
+    def _read(self, entry: str) -> bytes:
+        # `pread` has no position that threads and forked children would share.
+        at, size = self._entries[entry]
+        head = os.pread(self._file, _ENTRY_HEAD, at)
+        return os.pread(self._file, size, at + len(head) + _number(head, 26) + _number(head, 28))
 
     def _entry(self, name: str) -> str:
         stem = name.replace(".", "/")
@@ -76,7 +90,7 @@ def install(path: str) -> None:
     # Hold the lock across a fork. A child would otherwise wait forever for a module that another
     # thread of its parent was running.
     os.register_at_fork(
-        before=_lock.acquire, after_in_parent=_lock.release, after_in_child=_lock.release
+        before=lock.acquire, after_in_parent=lock.release, after_in_child=lock.release
     )
 
 
@@ -92,17 +106,40 @@ def compile_module(entry: str, source: bytes) -> CodeType:
     return _compiled[entry, source]
 
 
-def _entries(archive: bytes) -> dict[str, memoryview]:
-    """Return the archive's contents by name. Importing `zipfile` would be too slow."""
-    entries, view = {}, memoryview(archive)
-    at = archive.find(_ENTRY)
-    while archive.startswith(_ENTRY, at):
-        size = int.from_bytes(archive[at + 18 : at + 22], "little")
-        name_end = at + _ENTRY_HEAD + int.from_bytes(archive[at + 26 : at + 28], "little")
-        start = name_end + int.from_bytes(archive[at + 28 : at + 30], "little")
-        entries[archive[at + _ENTRY_HEAD : name_end].decode()] = view[start : start + size]
-        at = start + size
+def _entries(file: int) -> dict[str, tuple[int, int]]:
+    """Return the offset and the size of each entry. Importing `zipfile` would be too slow."""
+    start = max(os.fstat(file).st_size - _END_BYTES, 0)
+    tail = os.pread(file, _END_BYTES, start)
+    end = tail.rindex(_END)
+    size = _number(tail, end + 12, 4)
+    listing, entries, at = os.pread(file, size, start + end - size), {}, 0
+    while at < size:
+        name_end = at + _LISTING_HEAD + _number(listing, at + 28)
+        name = listing[at + _LISTING_HEAD : name_end].decode()
+        entries[name] = _number(listing, at + 42, 4), _number(listing, at + 20, 4)
+        at = name_end + _number(listing, at + 30) + _number(listing, at + 32)
     return entries
+
+
+def _number(content: bytes, at: int, size: int = 2) -> int:
+    return int.from_bytes(content[at : at + size], "little")
+
+
+def _deferred_spec(name: str) -> "ModuleSpec | None":
+    """Return how to run a module of the standard library at its first use.
+
+    `dataclasses` imports `inspect`, which takes a tenth of a short run. Most Pythons then use it
+    only for a class without a docstring.
+    """
+    spec = PathFinder.find_spec(name)
+    if spec and isinstance(spec.loader, SourceFileLoader):
+        spec.loader = _DeferringLoader(name, spec.loader.path)
+    return spec
+
+
+class _DeferringLoader(SourceFileLoader):
+    def exec_module(self, module: ModuleType) -> None:
+        module.__class__ = _Unused
 
 
 class _Unused(ModuleType):
@@ -124,7 +161,7 @@ class _Unused(ModuleType):
 
 def _run(module: ModuleType) -> None:
     """Run a module once; other threads wait for that. If it fails, the next use tries again."""
-    with _lock:
+    with lock:
         if type(module) is not _Unused or id(module) in _running:
             return
         try:

@@ -39,6 +39,30 @@ def test_module_runs_once_at_its_first_use_although_the_archive_is_gone(run):
     assert run(script, {"one.py": "print('runs'); value = 1"}) == ["imported", "runs", "1", "1"]
 
 
+def test_modules_come_from_the_archive_that_an_update_has_replaced(run):
+    script = (
+        "open('new', 'w').close(); os.replace('new', 'archive')\n"
+        "from pack.one import value; print(value)"
+    )
+    assert run(script, {"one.py": "value = 1"}) == ["1"]
+
+
+def test_archive_takes_no_descriptor_of_a_closed_standard_stream(run):
+    script = (
+        f"os.close(0); runpy.run_path({importer.__file__!r})['install']('archive')\n"
+        "os.dup2(os.open(os.devnull, os.O_RDONLY), 0); from pack.one import value; print(value)"
+    )
+    assert run(script, {"one.py": "value = 1"}) == ["1"]
+
+
+def test_inspect_runs_only_at_its_first_use(run):
+    script = (
+        "import sys, inspect; print('dis' in sys.modules, inspect.isclass(int))\n"
+        "print('dis' in sys.modules)"
+    )
+    assert run(script, {}) == ["False", "True", "True"]
+
+
 def test_value_that_is_set_before_the_first_use_stays(run):
     script = "from pack import one; one.value = 2; print(one.value)"
     assert run(script, {"one.py": "value = 1"}) == ["2"]
@@ -89,12 +113,12 @@ def test_module_is_compiled_once_for_each_source():
 
 
 def test_module_runs_once_and_keeps_other_threads_out_meanwhile(monkeypatch):
-    monkeypatch.setattr(importer, "_lock", type(importer._lock)())
+    monkeypatch.setattr(importer, "lock", type(importer.lock)())
     entered = []
 
     def get_code(_name):
         with ThreadPoolExecutor() as other:
-            entered.append(other.submit(importer._lock.acquire, blocking=False).result())
+            entered.append(other.submit(importer.lock.acquire, blocking=False).result())
         return "value = 1"
 
     module = ModuleType("one")
