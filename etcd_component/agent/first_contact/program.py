@@ -6,6 +6,7 @@ import contextlib
 import hashlib
 import os
 import re
+import runpy
 import subprocess
 import sys
 from pathlib import Path
@@ -35,7 +36,9 @@ def _claim(program: str, path: str, sha256: str, *options: str) -> None:
         )
     if not is_sent:
         sys.exit(f"{program}: {whole} has a wrong checksum, as after a power cut: {again}")
-    os.execv(sys.executable, [sys.executable, "-ISXutf8", str(whole), "claim", *options])  # noqa: S606
+    # Stay in this process, which has imported much of what the agent needs.
+    sys.argv[1:] = ["claim", *options]
+    runpy.run_path(str(whole), run_name="__main__")
 
 
 def _again(program: str, options: tuple[str, ...]) -> str:

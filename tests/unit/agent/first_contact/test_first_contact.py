@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import hashlib
 import os
+import runpy
 import subprocess
+import sys
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -109,7 +111,8 @@ def test_only_an_agent_with_the_expected_checksum_runs(
     home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     executed: list[list[str]] = []
-    monkeypatch.setattr(os, "execv", lambda _, argv: executed.append(argv))
+    monkeypatch.setattr(sys, "argv", ["-c", PROGRAM])
+    monkeypatch.setattr(runpy, "run_path", lambda path, **_: executed.append([path, *sys.argv[1:]]))
     (home / ".etcd-node").mkdir()
     sha256 = hashlib.sha256(b"program").hexdigest()
     arguments = (FILE, sha256, "--cluster", "etcd")
@@ -119,7 +122,7 @@ def test_only_an_agent_with_the_expected_checksum_runs(
     assert executed == []
     (home / FILE).write_bytes(b"program")
     program.main(PROGRAM, "claim", *arguments)
-    assert executed[0][-4:] == [str(home / FILE), "claim", "--cluster", "etcd"]
+    assert executed == [[str(home / FILE), "claim", "--cluster", "etcd"]]
     (home / FILE).rename(home / "elsewhere")
     (home / FILE).symlink_to(home / "elsewhere")
     assert f"{home / FILE} cannot be read" in refused("claim", *arguments)
