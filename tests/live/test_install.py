@@ -67,6 +67,9 @@ def test_preinstalled_etcd_is_used_and_never_removed(
     stack = project.stack(inventory(nodes, 1, etcd_install="preinstalled", etcd_version=VERSION))
     stack.up()
     connect(stack).assert_one_healthy_cluster("etcd-1")
+    # The fence is enabled without a reload, so systemd must have learnt of that by now.
+    wanted = shell(nodes, FIRST, "systemctl show --value -p Wants multi-user.target").split()
+    assert {"etcd.service", "etcd_fence.service"} <= {*wanted}
     # The programs of the node must not be replaced.
     assert shell(nodes, FIRST, "/usr/local/bin/etcd --version").startswith("etcd Version")
     stack.destroy()
