@@ -21,13 +21,13 @@ _standard: Callable[..., type] = dataclasses.dataclass
 
 def install() -> None:
     """Defer the decorator in all modules that are run from now on."""
-    dataclasses.dataclass = _dataclass  # type: ignore[assignment]
+    dataclasses.dataclass = _dataclass
 
 
 def _dataclass(kind: type | None = None, /, **options: bool) -> Any:
     if kind is None:
         return partial(_dataclass, **options)
-    new = kind.__new__
+    new: object = kind.__new__
     # The standard library also has dataclasses, and they may have slots or their own `__new__`.
     is_plain = new is object.__new__ or isinstance(getattr(new, "__self__", None), _Deferred)
     if not (is_plain and kind.__module__.startswith("etcd_component.")):

@@ -40,7 +40,7 @@ def standard(monkeypatch):
 
 def define(module=late_dataclasses.__name__):
     names = {"__name__": module}
-    exec(CLASSES, names)  # noqa: S102
+    exec(CLASSES, names)
     return names["Base"], names["Derived"]
 
 
