@@ -65,9 +65,10 @@ def notices(
         kinds = each.kinds - {table.PATRONI} if is_settled else each.kinds
         is_fallback = may_demote and not is_judged
         before = need.before if is_preview or is_fallback else ()
-        if need is table.RESTORE and plan.restore and plan.restore.wanted.survivor:
-            # A cluster that is restored from a surviving member has no quorum, so Patroni cannot be
-            # paused. Leave out the steps before the update.
+        wanted = plan.restore.wanted if plan.restore and need is table.RESTORE else None
+        if wanted and (wanted.survivor or wanted.done_on):
+            # Leave out the pause. A cluster that is restored from a surviving member has no quorum,
+            # so Patroni cannot be paused. A restore that is not repeated causes no outage.
             before = ()
         before = tuple(_feasible_steps(_relevant_steps(before, each, kinds), plan, seen))
         # The text of a step names no client, so omit a step as a repeat only if it was given for

@@ -13,6 +13,7 @@ from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_source import locate
 from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.preview.already_done import remark
+from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.summary import summarize
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review.reporter import Reporter, _find_restarted_members
@@ -76,6 +77,15 @@ def test_a_restore_that_all_nodes_have_done_replaces_nothing_and_needs_no_backup
         " brought up to date."
     )
     assert locate(plan_of(older(), model), tmp_path) is None
+
+
+@pytest.mark.parametrize("answers", [(DONE, DONE, DONE), (DONE, RESET, NOT_YET), (NOT_YET,) * 3])
+def test_only_a_restore_that_will_replace_the_data_asks_for_a_pause(restoring, answers):
+    plan = plan_of(older(), restoring(*answers))
+    (notice,) = notices(plan, is_preview=True)
+    assert ("`patronictl pause" in notice.text) == (DONE not in answers)
+    # An interrupted restore may have left Patroni paused.
+    assert "if you paused it, run `patronictl resume`" in notice.afterwards
 
 
 @pytest.mark.parametrize("first", [NOT_YET, RESET, "no answer", Facts("", "", "none")])
