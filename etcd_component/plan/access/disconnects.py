@@ -35,13 +35,10 @@ def _find_removed(plan: ClusterPlan) -> Names:
 
     Left out are those that a hold keeps valid, and the users of the timers, which run until then.
     """
-    before, hold = plan.previous.access, plan.delivery.hold
-    deleted = [
-        each
-        for each in plan.access.dropped
-        if each.name in before.managed.get(each.kind, ()) and each not in before.retained
-    ]
-    users, roles = (tuple(e.name for e in deleted if e.kind == kind) for kind in ("user", "role"))
+    deleted, hold = plan.access.removals.deleted, plan.delivery.hold
+    managed = plan.previous.access.managed
+    users = tuple(name for name in deleted.users if name in managed.get("user", ()))
+    roles = tuple(name for name in deleted.roles if name in managed.get("role", ()))
     return Names(users, roles).excluding(Names((*hold.users, backup.USER, defrag.USER), hold.roles))
 
 

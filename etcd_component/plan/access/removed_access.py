@@ -27,14 +27,14 @@ def build_plan(
     )
     hold, recorded = previous.access.rotations.hold, previous.removed_access
     # A user or role that Pulumi retains stays in etcd, as an unmanaged one.
-    deleted = [each for each in dropped if each not in previous.access.retained]
-    users, roles = ([e.name for e in deleted if e.kind == kind] for kind in ("user", "role"))
+    entries = [each for each in dropped if each not in previous.access.retained]
+    users, roles = (tuple(e.name for e in entries if e.kind == kind) for kind in ("user", "role"))
     pending = Names((*users, *hold.users), (*roles, *hold.roles)).excluding(declared)
     known = {*map(declared_name, (*recorded.users, *pending.users)), *declared.users}
     clients = [name for name in previous.pki.revocations.ended if name not in known]
     finished = (recorded | _logins_of(clients)).excluding(declared).excluding(pending)
     rules = _rules(previous, cluster, finished) if cluster.settings.restore else AccessRules()
-    return RemovedAccessPlan(finished, pending, rules)
+    return RemovedAccessPlan(finished, Names(users, roles), pending, rules)
 
 
 def _rules(previous: ClusterRecord, cluster: Cluster, removed: RemovedAccess) -> AccessRules:

@@ -64,6 +64,8 @@ class RemovedAccessPlan:
 
     finished: RemovedAccess
     """The removals of earlier updates."""
+    deleted: Names
+    """The users and roles that are no longer declared, except those that Pulumi retains."""
     pending: Names
     """The users and roles that this update removes, or that a credential rotation still holds."""
     in_restore: AccessRules
