@@ -49,7 +49,8 @@ def lines(paths: Paths, now: float) -> Iterator[str]:
     for name, target in record.targets.items():
         newest = f"newest {how_old(now - target.newest)}" if target.newest else "none yet"
         verified = how_old(now - target.verified) if target.verified else "none"
-        error = f"; the last attempt failed: {target.error}" if target.error else ""
+        place = " on this node" if target.failed_node else ""
+        error = f"; the last attempt failed{place}: {target.error}" if target.error else ""
         yield f"{name}: {newest}, newest verified {verified}{error}"
         if ahead := _future_backups(paths, settings, record, name):
             yield f"{name}: {future.describe_count(len(ahead))}; see `etcd-node backups`"
@@ -94,6 +95,7 @@ def facts(paths: Paths) -> tuple[BackupFacts, ...]:
             failed=target.failed,
             failures=record.failures if target.error else 0,
             ahead=_future_backups(paths, settings, record, name),
+            failed_node=target.failed_node,
             directory=_local_directory(settings, name),
         )
         for name, target in record.targets.items()

@@ -7,7 +7,8 @@ A key or a lease cannot serve as the lock: NOSPACE refuses both, and no login is
 member is returned to its former unit or root's password is reset. But etcd counts requests by the
 API version that their client names, before it checks a login or an alarm (`newStreamInterceptor` in
 `server/etcdserver/api/v3rpc/interceptor.go`, 3.5 to 3.7). So each holder makes up two version
-names, one for each counter, and increments a counter by sending a request with that name.
+names, one for each counter, and increments a counter by sending a request with that name. Joins
+send their signals in the same way, under another prefix (`lifecycle.siblings`).
 """
 
 from __future__ import annotations
@@ -25,16 +26,18 @@ if TYPE_CHECKING:
 _PREFIX = "etcd-node-turn"
 _SERIES = (
     r"\netcd_server_client_requests_total"
-    rf'{{client_api_version="{_PREFIX}/([\w.+-]+)/(switches|renewals)",type="stream"}} (\S+)'
+    r'{client_api_version="([\w-]+)/([\w.+-]+)/(\w+)",type="stream"} (\S+)'
 )
 
 
 def read(client: EtcdClient, url: str) -> FlagsReading:
     """Return the flags on the voter at a client URL. Raises ApiError."""
     asked = time.monotonic()
-    flags: dict[str, Flag] = {}
-    for holder, counter, value in re.findall(_SERIES, client.text(url, "/metrics", SHORT)):
-        flags[holder] = flags.get(holder, Flag())._replace(**{counter: int(float(value))})
+    counts = read_counters(client, url, _PREFIX)
+    flags = {
+        holder: Flag(*(counts.get((holder, counter), 0) for counter in Flag._fields))
+        for holder, _ in counts
+    }
     return FlagsReading(url, flags, asked, time.monotonic())
 
 
@@ -43,20 +46,31 @@ def raise_or_renew(client: EtcdClient, before: FlagsReading, holder: str) -> Fla
 
     `before` must have been read just now. Raises ApiError.
     """
-    _increment(client, before.url, holder, "renewals" if before.shows(holder) else "switches")
+    counter = "renewals" if before.shows(holder) else "switches"
+    increment(client, before.url, _PREFIX, holder, counter)
     return read(client, before.url)
 
 
 def lower(client: EtcdClient, before: FlagsReading, holder: str) -> None:
     """Lower a flag, if it is raised. `before` was read just now. Raises ApiError."""
     if before.shows(holder):
-        _increment(client, before.url, holder, "switches")
+        increment(client, before.url, _PREFIX, holder, "switches")
 
 
-def _increment(client: EtcdClient, url: str, holder: str, counter: str) -> None:
+def read_counters(client: EtcdClient, url: str, prefix: str) -> dict[tuple[str, str], int]:
+    """Return the counts under a prefix on a voter, by holder and counter. Raises ApiError."""
+    series = re.findall(_SERIES, client.text(url, "/metrics", SHORT))
+    return {
+        (holder, counter): int(float(value))
+        for found, holder, counter, value in series
+        if found == prefix
+    }
+
+
+def increment(client: EtcdClient, url: str, prefix: str, holder: str, counter: str) -> None:
     """Increment one counter of a holder, by opening a keep-alive stream under its name.
 
     A stream without a message touches no lease, and does not count as a failed request.
     """
-    name = {"Grpc-Metadata-Client-Api-Version": f"{_PREFIX}/{holder}/{counter}"}
+    name = {"Grpc-Metadata-Client-Api-Version": f"{prefix}/{holder}/{counter}"}
     client.connection(url).post("/v3/lease/keepalive", name, SHORT)

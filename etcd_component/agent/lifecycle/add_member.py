@@ -30,6 +30,7 @@ from etcd_component.shared.operations.verdict import RefuseVerdict
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from etcd_component.agent.lifecycle.siblings import Siblings
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import JoinOptions
     from etcd_component.etcd_api.members import Member
@@ -42,7 +43,12 @@ _TURN_PAUSE = 0.1
 
 
 def add(
-    run: Run[JoinOptions], instance: Instance, session: Session, peer: Peer, seen: Observed
+    run: Run[JoinOptions],
+    instance: Instance,
+    session: Session,
+    siblings: Siblings,
+    peer: Peer,
+    seen: Observed,
 ) -> None:
     """Make the instance a running member of the cluster that `peer` is in. Raises Refusal."""
     if seen.has_left:
@@ -58,7 +64,7 @@ def add(
     if former and decision is admission.Admission.REMOVE_FORMER:
         if not former.is_learner:
             rejoin.check_quorum_of_others(instance, client, members)
-            rejoin.await_room_for_learner(run, instance, session, members)
+            rejoin.await_room_for_learner(run, instance, session, siblings, members)
         doing("removing the former member")
         membership.remove(session, instance, former)
         # Wait for the next second. etcd derives a member's ID from its URL and the second in which
@@ -74,7 +80,7 @@ def add(
     _set_leftovers_aside(instance)
     if decision is admission.Admission.ADD:
         _remove_abandoned_learners(run, instance, session, members)
-        _add_learner(run, instance, session)
+        _add_learner(run, instance, session, siblings)
     listed = admission.initial_cluster(session.members(), instance.name, instance.peer_urls)
     # Hide the new learner from Patroni. Skip that for a founder (a voter of the initial cluster)
     # that starts late: it is a voter from the beginning.
@@ -149,7 +155,9 @@ def _remove_abandoned_learners(
         )
 
 
-def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
+def _add_learner(
+    run: Run[JoinOptions], instance: Instance, session: Session, siblings: Siblings
+) -> None:
     """Add this instance to the cluster as a learner, once no other instance is joining.
 
     An `add` is never requested while the cluster has too many learners. etcd would store the
@@ -160,7 +168,7 @@ def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) ->
     body = {"peerURLs": [instance.peer_url], "isLearner": True}
     seconds = session.waits.add
     end = time.monotonic() + seconds
-    await_turn = partial(_await_turn, instance, session, run.options.peers, end)
+    await_turn = partial(_await_turn, instance, session, siblings, run.options.peers, end)
     problem = f"member add {instance.name} failed"
     # Ignore AlreadyExists, which means that an earlier request succeeded but its response was lost.
     with refusing(ApiError, problem), contextlib.suppress(AlreadyExists):
@@ -168,11 +176,13 @@ def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) ->
     progress(f"{instance.name}: added as a learner")
 
 
-def _await_turn(instance: Instance, session: Session, declared: str, end: float) -> None:
+def _await_turn(
+    instance: Instance, session: Session, siblings: Siblings, declared: str, end: float
+) -> None:
     """Wait until the cluster has room for a learner, and no other instance is about to take it.
 
-    Raises Refusal if there is no room at the monotonic time `end`, and AlreadyExists if this
-    instance is already in the member list.
+    Raises Refusal if the join of a learner in the way fails, or there is no room at the monotonic
+    time `end`. Raises AlreadyExists if this instance is already in the member list.
     """
     allowed = max_learners(files.read_text(instance.paths.configuration))
     announced, before, since = "", None, 0.0
@@ -180,7 +190,7 @@ def _await_turn(instance: Instance, session: Session, declared: str, end: float)
         members, now = session.members(), time.monotonic()
         if instance.find_own_entry(members):
             raise AlreadyExists(f"{instance.peer_url} is in the member list")
-        learners = [member.label for member in members if not member.is_voter]
+        learners = [member for member in members if not member.is_voter]
         ahead = admission.count_joining_ahead(members, declared, instance.peer_url)
         if (learners, ahead) != before:
             before, since = (learners, ahead), now
@@ -190,9 +200,11 @@ def _await_turn(instance: Instance, session: Session, declared: str, end: float)
             if now - since >= _TURN * ahead:
                 return
         else:
-            others = ", ".join(learners)
+            siblings.refuse_if_failed(session.client, members, learners)
+            others = ", ".join(each.label for each in learners)
             if now >= end:
-                refuse(f"{instance.name} cannot join until {others} is a voter, or is removed")
+                reason = f"{instance.name} cannot join until {others} is a voter, or is removed"
+                raise siblings.timeout_error(reason, learners)
             if others != announced:
                 progress(f"{instance.name}: waiting; {others} must become a voter first")
             announced = others

@@ -16,6 +16,7 @@ from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.fence import returning
 from etcd_component.agent.lifecycle import add_member, bootstrap, rejoin, resume, switch, takeover
+from etcd_component.agent.lifecycle.siblings import Siblings
 from etcd_component.agent.member.checks import next_start, split_brain
 from etcd_component.agent.member.data import data_owner
 from etcd_component.agent.member.process import failed_join
@@ -39,27 +40,28 @@ _PAUSE = 0.5
 def run(run: Run[JoinOptions]) -> None:
     """Bootstrap, join, or start the member again. Raises Refusal."""
     instance, session = Instance.load(run.paths), Session.from_run(run)
-    _prepare(run, instance, session)
-    state = node_state.read(run.paths)
-    if cause := rejoin.damage_while_serving(run, instance, state):
-        # Take the cluster-wide restart lock: the member still counts for the quorum, and others may
-        # be about to rejoin too.
-        with Turn(instance, run.waits.busy) as turn:
-            turn.take()
-            rejoin.set_data_aside(run, instance, state, session, cause, turn)
-            _start(run, instance, session)
-    else:
-        _start(run, instance, session)
+    with Siblings(run, instance) as siblings:
+        _prepare(run, instance, session)
+        state = node_state.read(run.paths)
+        if cause := rejoin.damage_while_serving(run, instance, state):
+            # Take the cluster-wide restart lock: the member still counts for the quorum, and others
+            # may be about to rejoin too.
+            with Turn(instance, run.waits.busy) as turn:
+                turn.take()
+                rejoin.set_data_aside(run, instance, state, session, siblings, cause, turn)
+                _start(run, instance, session, siblings)
+        else:
+            _start(run, instance, session, siblings)
 
 
-def _start(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
-    seen, decision = _decide(run, instance, session)
+def _start(run: Run[JoinOptions], instance: Instance, session: Session, siblings: Siblings) -> None:
+    seen, decision = _decide(run, instance, session, siblings)
     if isinstance(decision, joining.Resume):
         if decision.restore_membership:
             resume.restore_membership(run, instance, node_state.read(run.paths))
         resume.resume(run, instance, node_state.read(run.paths), session)
     elif isinstance(decision, joining.Join):
-        add_member.add(run, instance, session, decision.peer, seen)
+        add_member.add(run, instance, session, siblings, decision.peer, seen)
     else:
         bootstrap.bootstrap(run, instance, session.client)
     _note_done(run, instance, node_state.read(run.paths))
@@ -89,7 +91,7 @@ def _note_done(run: Run[JoinOptions], instance: Instance, state: NodeState) -> N
 
 
 def _decide(
-    run: Run[JoinOptions], instance: Instance, session: Session
+    run: Run[JoinOptions], instance: Instance, session: Session, siblings: Siblings
 ) -> tuple[Observed, joining.JoinDecision]:
     """Take the preparatory steps that `joining.decide` asks for, until it says how to start.
 
@@ -128,14 +130,14 @@ def _decide(
             failed_join.discard_blank(instance)
             seen = _observe(run, instance)
         elif isinstance(decision, joining.SetAside):
-            rejoin.set_data_aside(run, instance, state, session, decision.cause)
+            rejoin.set_data_aside(run, instance, state, session, siblings, decision.cause)
             seen = _observe(run, instance)
         elif decision is JoinStep.GIVE_UP_RESTORE:
             restore.give_up(run, instance, state, session.client)
             if not (seen.holds_member and instance.holds_member):
                 # The data has changed, so start over: the member got its former data back, or had
                 # none except the restored data.
-                return _decide(run, instance, session)
+                return _decide(run, instance, session, siblings)
             seen = replace(seen, restore_is_open=False, was_switching=False)
         else:
             return seen, decision

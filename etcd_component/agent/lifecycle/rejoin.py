@@ -42,6 +42,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import EtcdClient
     from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.lifecycle.siblings import Siblings
     from etcd_component.agent.member.turns.restart_lock import Turn
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
@@ -195,6 +196,7 @@ def set_data_aside(
     instance: Instance,
     state: NodeState,
     session: Session,
+    siblings: Siblings,
     cause: str,
     turn: Turn | None = None,
 ) -> None:
@@ -213,7 +215,7 @@ def set_data_aside(
     side = _side_to_join(run, instance)
     known = returning.peers_to_join(instance, state, run.options.peers)
     others = [peer for peer in known if side is None or peer.name in side.names]
-    ask = partial(_require_readmission, run, instance, others, session, cause)
+    ask = partial(_require_readmission, run, instance, others, session, siblings, cause)
     reference = turn.look(ask, bool) if turn else ask()
     _check_room_for_copy(instance, reference)
     data_directory.require_movable(instance.data)
@@ -241,7 +243,12 @@ def set_data_aside(
 
 
 def _require_readmission(
-    run: Run[JoinOptions], instance: Instance, others: list[Peer], session: Session, cause: str
+    run: Run[JoinOptions],
+    instance: Instance,
+    others: list[Peer],
+    session: Session,
+    siblings: Siblings,
+    cause: str,
 ) -> MemberStatus:
     """Raise Refusal unless the others can take this member back. Return a voter's status."""
     client = session.client
@@ -260,7 +267,7 @@ def _require_readmission(
     # members that are split off with this one, and are about to stop.
     asked = [each for each in members if each.is_at(peer.url for peer in reports.formed)]
     session.choose([*dict.fromkeys([*voter_urls(asked), *voter_urls(members, instance.peer_urls)])])
-    await_room_for_learner(run, instance, session, members)
+    await_room_for_learner(run, instance, session, siblings, members)
     return session.require_status("No changes were made")
 
 
@@ -300,7 +307,11 @@ def check_quorum_of_others(
 
 
 def await_room_for_learner(
-    run: Run[JoinOptions], instance: Instance, session: Session, members: Sequence[Member]
+    run: Run[JoinOptions],
+    instance: Instance,
+    session: Session,
+    siblings: Siblings,
+    members: Sequence[Member],
 ) -> None:
     """Wait until etcd would accept this member as a learner again. Raises Refusal.
 
@@ -324,7 +335,9 @@ def await_room_for_learner(
             if not (learners := blocking(members)):
                 check_quorum_of_others(instance, session.client, members)
                 return
-    refuse(admission.describe_blocked_rejoin(instance.name, learners[0], declared))
+            siblings.refuse_if_failed(session.client, members, learners)
+    reason = admission.describe_blocked_rejoin(instance.name, learners[0], declared)
+    raise siblings.timeout_error(reason, learners)
 
 
 def _check_room_for_copy(instance: Instance, reference: MemberStatus) -> None:

@@ -35,6 +35,8 @@ class Waits(NamedTuple):
     """Until a learner has caught up."""
     add: float = 300
     """Until the cluster accepts a learner."""
+    failed_join: float = 4
+    """How long a learner whose join has failed tells that to the joins that wait for it."""
     remove: float = 120
     """Until the cluster removes a member."""
     abandoned: float = 60

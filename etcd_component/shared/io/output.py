@@ -62,6 +62,10 @@ class AskAnother(Refusal):
     status = 75
 
 
+class OnlyWaited(Refusal):
+    """A refusal whose cause is the step of another node, so the status must not blame this one."""
+
+
 class _State:
     last = "ready"
     doing = "starting"

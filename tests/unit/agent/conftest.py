@@ -6,6 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.agent.etcd import client
+from etcd_component.agent.lifecycle.siblings import Siblings
 from etcd_component.agent.member.checks import data_check, installation_check, next_start
 from etcd_component.agent.probes import network
 from etcd_component.agent.system import dependents
@@ -38,6 +39,12 @@ def no_links(monkeypatch):
     monkeypatch.setattr(network, "probe_links", lambda *_: ())
     monkeypatch.setattr(client, "_is_rejected", lambda _: False)
     return real
+
+
+@pytest.fixture(autouse=True)
+def no_signals_of_joins(monkeypatch):
+    """Their thread would dial fake members, also in tests without the fake cluster."""
+    monkeypatch.setattr(Siblings, "_signal_periodically", lambda _: None)
 
 
 @pytest.fixture(autouse=True)

@@ -21,6 +21,7 @@ from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.turn import VALIDITY
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.install import etcdctl
+from etcd_component.agent.lifecycle.siblings import Siblings
 from etcd_component.agent.member.installation import client_url, config_file, software
 from etcd_component.agent.member.process import private_start, start
 from etcd_component.agent.member.turns.restart_lock import Turn
@@ -340,6 +341,7 @@ def connected(cluster, monkeypatch):
         (ssl.SSLContext, "load_verify_locations", lambda *_, **__: None),
         (ssl.SSLContext, "load_cert_chain", lambda *_: None),
         (Turn, "_renew_periodically", lambda _: None),
+        (Siblings, "_signal_periodically", lambda _: None),
         (time, "monotonic", cluster.monotonic),
         (time, "sleep", cluster.sleep),
         (systemd, "show", cluster.show),

@@ -62,12 +62,14 @@ def _merge(backups: list[BackupFacts], now: float) -> BackupFacts:
     failing = [
         backup for backup in backups if backup.error and (backup.failed or backup.taken) >= taken
     ]
+    last = next((backup for backup in (*failing, *backups) if backup.error), backups[0])
     return replace(
         backups[0],
         since=max((each.since for each in backups if not is_ahead(each.since, now)), default=0),
         taken=taken,
         verified=latest([backup.verified for backup in backups]),
-        error=next((backup.error for backup in (*failing, *backups) if backup.error), ""),
+        error=last.error,
+        failed_node=last.failed_node,
         failed=max(backup.failed for backup in backups),
         failures=sum(backup.failures for backup in failing),
     )
@@ -101,8 +103,9 @@ def target_findings(
     """
     doubt = f" (those of {join_words(unseen)} are unknown)" if unseen else ""
     none = "is unknown" if unseen else "is missing"
+    reported = set()
     for backup in backups:
-        reason = ": " + backup.error if backup.error else ""
+        reason = _reason(backup)
         look = _target_remedy(backup, cluster)
         if is_overdue(max(backup.taken, backup.since), now, backup.every):
             age = f"is {format_age(now - backup.taken)} old{doubt}" if backup.taken else none
@@ -114,18 +117,29 @@ def target_findings(
                 + reason
             )
             yield StatusFinding(BACKUP_UNVERIFIED, message, look)
-        elif backup.failures:
+        elif backup.failures and (backup.failed_node, backup.error) not in reported:
+            if backup.failed_node:
+                # A node's own fault makes the backups to all targets fail, so report it once.
+                reported.add((backup.failed_node, backup.error))
             # A single failure is only a note: etcd may have been restarting, and the timer tries
             # again within minutes.
             is_first = backup.failures == 1
             attempts = "backup" if is_first else f"{backup.failures} backups"
-            message = f"the last {attempts} to target {backup.target} failed" + reason
+            where = "" if backup.failed_node else f" to target {backup.target}"
+            message = f"the last {attempts}{where} failed" + _reason(backup, " ")
             remedy = Remedy(
                 "{look}fix that, then run {again} on a node",
                 look=look and look + "; ",
-                again=Command(f"etcd-node backup --cluster {cluster}", voter),
+                again=Command(f"etcd-node backup --cluster {cluster}", backup.failed_node or voter),
             )
             yield StatusFinding(BACKUP_FAILED, message, remedy, note=is_first)
+
+
+def _reason(backup: BackupFacts, lead: str = "; the last attempt failed ") -> str:
+    """Return the end of a message that quotes the error. `lead` precedes a failed node's name."""
+    if not backup.error:
+        return ""
+    return (f"{lead}on {backup.failed_node}: " if backup.failed_node else ": ") + backup.error
 
 
 def _target_remedy(backup: BackupFacts, cluster: str) -> Remedy:
@@ -136,7 +150,8 @@ def _target_remedy(backup: BackupFacts, cluster: str) -> Remedy:
     """
     if backup.error:
         error = change_in_both(lambda words: words.removesuffix("."), backup.error)
-        words = f"correct this error of target {backup.target}: " + error
+        culprit = backup.failed_node or f"target {backup.target}"
+        words = f"correct this error of {culprit}: " + error
         return Remedy("", fix=Manual(Action.OTHER, words))
     timer = f"{BACKUP.unit(Paths(cluster))}.timer"
     words = (

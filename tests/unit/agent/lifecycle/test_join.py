@@ -24,10 +24,14 @@ from tests.unit.agent.fake_cluster import FOUNDERS, PEERS, UNIT, VERSION
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, session
 from tests.unit.helpers.codes import Code, refused_as
 
+NO_SIGNALS: Any = SimpleNamespace(
+    refuse_if_failed=lambda *_: None, timeout_error=lambda reason, _: Refusal(reason)
+)
+
 
 def add(client: FakeClient, seconds: float, peers: str = "") -> None:
     run: Any = SimpleNamespace(options=SimpleNamespace(peers=peers))
-    add_member._add_learner(run, instance(), session(client, add=seconds))
+    add_member._add_learner(run, instance(), session(client, add=seconds), NO_SIGNALS)
 
 
 @pytest.fixture(autouse=True)
@@ -100,7 +104,7 @@ def test_an_instance_does_not_wait_for_itself_after_a_lost_answer() -> None:
     root = session(client)
     root.choose(["https://m9:2379"])
     run: Any = SimpleNamespace(options=SimpleNamespace(peers=""))
-    add_member._add_learner(run, instance(), root)
+    add_member._add_learner(run, instance(), root, NO_SIGNALS)
     assert client.methods.count("cluster/member/add") == 1
 
 

@@ -92,7 +92,7 @@ def run(number: int = 1) -> Any:
 
 def set_aside(instance: Instance, others: Others) -> None:
     rejoin.set_data_aside(
-        run(), instance, node_state.read(instance.paths), Login(others), "it failed"
+        run(), instance, node_state.read(instance.paths), Login(others), None, "it failed"
     )
 
 

@@ -70,3 +70,14 @@ def test_a_backup_is_not_called_missing_while_a_voter_was_not_seen():
     none, old = target_findings(backups, NOW, "etcd", unseen=["etcd-1"])
     assert none.message.startswith("the newest backup in target s3 is unknown;")
     assert "old (those of etcd-1 are unknown);" in old.message
+
+
+def test_a_fault_of_a_node_is_reported_once_and_blames_no_target():
+    failed = dataclasses.replace(FRESH, error="full", failed=NOW, failures=2, failed_node="etcd-2")
+    both = node(failed, dataclasses.replace(failed, target="nas"))
+    (finding,) = target_findings(newest_backups([node(FRESH), both], NOW), NOW, "etcd", "etcd-1")
+    assert finding.message == "the last 2 backups failed on etcd-2: full"
+    fix, again = finding.steps
+    assert (fix.words, again.instance) == ("correct this error of etcd-2: full", "etcd-2")
+    (old,) = target_findings([dataclasses.replace(failed, taken=0)], NOW, "etcd")
+    assert old.message.endswith("is missing; the last attempt failed on etcd-2: full")
