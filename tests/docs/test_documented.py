@@ -109,6 +109,16 @@ def test_the_quickstart_and_the_tasks():
     assert init.count("--node") == 3
 
 
+def test_the_cure_of_a_system_id():
+    names = ("OLD_DATA_DIR", "NEW_DATA_DIR", "DATA_DIR", "NAMESPACE/SCOPE", "OWN")
+    check, store, start, resume, copy = documented.cure_of_a_system_id(dict.fromkeys(names, "x"))
+    commands = re.findall(r"(?m)^(?:patronictl )?(\w+)", check)
+    assert commands == ["export", "list", "history", "od", "od"]
+    assert store.splitlines()[1:] == ["etcdctl put /x/initialize x", "etcdctl del /x/history"]
+    assert (start, resume) == ("systemctl start patroni", "patronictl resume")
+    assert "mv x x.old" in copy
+
+
 def test_the_drill():
     todo = documented.drill(SUBNET)
     assert outline(todo) == "up eval eval put ETCDCTL_ENDPOINTS lab-down lab-up edit up eval get>"

@@ -103,6 +103,14 @@ def quickstart_and_tasks(subnet: str, without: tuple[str, ...] = ()) -> list[Ste
     return _steps_in(subnet, "\n".join(map(_text, (quickstart, *tasks))))
 
 
+def cure_of_a_system_id(values: Mapping[str, str]) -> list[str]:
+    """The check, the change in etcd, the primary's start, the resume, and the copy of a replica."""
+    link = "emergencies/troubleshooting.md#system-id-mismatch-after-pg_upgrade"
+    check, store, copy = _blocks(link)
+    commands = [check, store, _inline(link, "systemctl"), _inline(link, "patronictl resume"), copy]
+    return _filled("\0".join(commands), values).split("\0")
+
+
 def drill(subnet: str) -> list[Step]:
     """The loss of all machines of a lab, and the restore."""
     return _steps_in(subnet, _text("operations/drill.md"))
