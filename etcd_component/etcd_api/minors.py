@@ -71,6 +71,8 @@ class Minor(NamedTuple):
     """Whether etcd starts with a client URL like `unixs:///PATH`: `checkHostURLs` in `embed`."""
     has_api_v2: bool
     """Whether `enable-v2` has an effect."""
+    v2_stages: tuple[str, ...]
+    """The values of `v2-deprecation` that have their effect: `parse` in `etcdmain/config.go`."""
     alarm_names_corrupt_member: bool
     """Whether the alarm CORRUPT names the member that differs from the majority.
 
@@ -153,6 +155,7 @@ SUPPORTED = index_by_name(
         learner_traps_patroni=False,
         advertises_urls_without_host=False,
         has_api_v2=True,
+        v2_stages=("not-yet", "write-only", "write-only-skip-check"),
         alarm_names_corrupt_member=False,
         upgrade_meets_old_entries=False,
     ),
@@ -187,6 +190,7 @@ SUPPORTED = index_by_name(
         learner_traps_patroni=True,
         advertises_urls_without_host=False,
         has_api_v2=False,
+        v2_stages=("write-only", "write-only-skip-check"),
         alarm_names_corrupt_member=True,
         upgrade_meets_old_entries=False,
     ),
@@ -225,6 +229,7 @@ SUPPORTED = index_by_name(
         learner_traps_patroni=True,
         advertises_urls_without_host=True,
         has_api_v2=False,
+        v2_stages=("write-only",),
         alarm_names_corrupt_member=True,
         upgrade_meets_old_entries=True,
     ),

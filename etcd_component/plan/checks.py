@@ -50,7 +50,6 @@ from etcd_component.plan.members import deletions, learners, lost_voters, moves,
 from etcd_component.plan.patroni import demotions, known_members, rule
 from etcd_component.plan.pki import (
     ca_rotation,
-    cipher_suites,
     permanent_revocations,
     revocations,
     wrong_clock,
@@ -58,6 +57,7 @@ from etcd_component.plan.pki import (
 from etcd_component.plan.restore import fence_warnings, restore_refusals
 from etcd_component.plan.settings import (
     etcd_bugs,
+    options,
     plain_backups,
     preferred_leaders,
     secret_values,
@@ -189,7 +189,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(ca_rotation.refuse_skipped_steps),
         _each_cluster(ca_rotation.refuse_dropping_first_ca),
         _each_cluster(permanent_revocations.refuse_too_many),
-        _each_cluster(cipher_suites.refuse_only_rsa),
+        options.refuse_unworkable,
         _each_cluster(etcd_bugs.refuse_patroni_lockout),
         _each_cluster(root_password.refuse_unknown_password),
         restore_refusals.refuse_unsafe,

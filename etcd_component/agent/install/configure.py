@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.codes import Coded
 from etcd_component.agent.install import etcdctl
+from etcd_component.agent.member.checks import metrics_listeners
 from etcd_component.agent.member.data import data_directory, space
 from etcd_component.agent.member.installation.config_file import compose
 from etcd_component.agent.member.installation.drift import record_checksums
@@ -65,6 +66,7 @@ def run(run: Run[VersionOptions]) -> None:
     _refuse_another_member(paths, state, desired["etcd.yaml"], change)
     trust = Trust(files.read_text(paths.settings), files.read_text(paths.pki / "ca.crt"))
     refuse_unsafe_logins(state, trust, trust._replace(configuration=desired["etcd.yaml"]))
+    _refuse_unusable_listeners(paths, state, desired["etcd.yaml"])
     _note_new_endpoint(paths, desired["etcd.yaml"])
     _keep_learner_hidden(paths, desired["etcd.yaml"], run.options.version)
     files.atomic_write(paths.settings, desired["etcd.yaml"])
@@ -92,6 +94,14 @@ def run(run: Run[VersionOptions]) -> None:
     # one.
     if state.has_membership and instance.holds_member and not state.is_moving:
         restart_if_down(instance, state, run.options)
+
+
+def _refuse_unusable_listeners(paths: Paths, state: NodeState, desired: str) -> None:
+    """Raise Refusal if etcd could not open its listeners for metrics, unless nothing changes."""
+    key, record = metrics_listeners.KEY, state.adoption
+    if state.is_moving or value_in(desired, key) != value_in(files.read_text(paths.settings), key):
+        unit = record.unit if record and record.awaits_switch else paths.unit
+        metrics_listeners.require_usable(desired, unit)
 
 
 def _note_new_endpoint(paths: Paths, desired: str) -> None:

@@ -178,7 +178,7 @@ def merge(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any]
 def _duration(value: Any) -> int:
     """Return a duration in nanoseconds.
 
-    As in etcd's file, a bare number is in nanoseconds. `option_advice` warns of small numbers.
+    As in etcd's file, a bare number is in nanoseconds. `option_faults` finds small numbers.
     """
     number = None if isinstance(value, str) else as_integer(value)
     return duration(value, '"5m" or "500ms"') if number is None else int(_signed(number))

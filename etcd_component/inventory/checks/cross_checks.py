@@ -285,12 +285,8 @@ def advice(builder: ClusterBuilder) -> Iterator[str]:
             f"{arithmetic}, but every write waits for {cluster.quorum} of them:"
             f" 5 tolerate 2 failures, {MANY_VOTERS} tolerate 3"
         )
-    yield from option_advice.warnings(settings.options, settings.minor, builder.option_path)
+    yield from option_advice.warnings(settings.options, builder.option_path)
     yield from client_advice.warnings(settings)
-    # The members of a cluster that the stack took over may still have RSA keys, so skip the warning
-    # about ECDSA cipher suites for them.
-    if not builder.is_adopted:
-        yield from option_advice.cipher_suite_warnings(settings.options)
     if not nanoseconds(settings.compaction_retention):
         yield Text(
             "{etcd_compaction_retention} is 0, so etcd keeps all revisions and refuses writes"

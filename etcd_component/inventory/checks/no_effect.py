@@ -47,7 +47,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
     for cluster in clusters:
         reasons = dict(_find_unused(cluster))
         for vars_ in (cluster.group.vars, *(each.vars for each in cluster.instances)):
-            for path in (*vars_, *_KEEP, *_RESTORE_KEYS, cluster.option_path(_TTL)):
+            for path in (*vars_, *_KEEP, *_RESTORE_KEYS):
                 name, dot, field = path.partition(".")
                 if name not in vars_ or (field and not _has(vars_[name].value, field)):
                     continue
@@ -119,7 +119,6 @@ def _warn(location: str, reason: str, diagnostics: Diagnostics) -> None:
 
 _KEEP: Final = tuple(f"etcd_backup.keep_{each}" for each in ("last", "hourly", "daily", "weekly"))
 _RESTORE_KEYS: Final = ("etcd_restore.passphrase", "etcd_restore.identity")
-_TTL: Final = "auth-token-ttl"
 
 
 def _find_unused(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
@@ -132,11 +131,6 @@ def _find_unused(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
         yield (
             "etcd_auth_token_generation",
             Text("only {etcd_auth_token:jwt} has keys to replace. Delete it"),
-        )
-    if settings.auth_token == "jwt":  # noqa: S105
-        yield (
-            cluster.option_path(_TTL),
-            Text("etcd applies it only with {etcd_auth_token:simple}. Delete it"),
         )
     if settings.final_snapshot and not settings.rm_data:
         yield (

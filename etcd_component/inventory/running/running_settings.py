@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from etcd_component.etcd_api import minors
 from etcd_component.inventory.building import options, promoted
+from etcd_component.inventory.option_faults.search import find_faults
 from etcd_component.inventory.values.quantities import duration_text, nanoseconds, size_text
 from etcd_component.model import Instance, Settings
 from etcd_component.model.errors import InvalidValue
@@ -152,7 +153,9 @@ def _options(values: Mapping[str, str], minor: str) -> dict[str, Any]:
             # those keys.
             with contextlib.suppress(InvalidValue):
                 value = _convert_to_kind(text, options.kind_of(minor, name))
-                options.read(name, value, minor)
-                found[name] = value
+                option = options.read(name, value, minor)
+                # Also skip an option that a preview would only advise to delete.
+                if all(each.fix for each in find_faults(option, minor, has_ecdsa_keys=False)):
+                    found[name] = value
     nested = {options.GATES: options.gates_text(gates), "socket-options": sockets}
     return found | {name: value for name, value in nested.items() if value}

@@ -315,7 +315,7 @@ _ETCD: Final = (
         "etcd_options",
         types.MAPPING,
         "Any other key of etcd's configuration file. Keys are renamed as the release requires."
-        " Unknown keys, and those that this program sets, are refused.",
+        " Unknown keys, those that this program sets, and new values that cannot work are refused.",
         example={"max-request-bytes": 3145728},
         effect=_RESTART,
     ),

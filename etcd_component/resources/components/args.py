@@ -450,7 +450,7 @@ class EtcdClusterArgs:
     """Level of the messages in the journal. Default: info."""
     options: Mapping[str, Any] | None = None
     """Any other key of etcd's configuration file. Keys are renamed as the release requires. Unknown
-    keys, and those that this program sets, are refused."""
+    keys, those that this program sets, and new values that cannot work are refused."""
     root_password: Input[str] | None = field(default=None, repr=False)
     """Password of etcd's user root. Set it as a secret. To change it, raise
     root_password_generation in the same edit. Values: text, at most 72 bytes. Default: generated,

@@ -210,8 +210,6 @@ def test_the_checks_of_an_option_name_what_the_user_wrote(promote):
     promote(NUMBER)
     assert "etcd_trial is unsafe" in str(load(etcd_trial=0).warnings)
     assert "options.max-txn-ops is unsafe" in str(load(etcd_options={"max-txn-ops": 0}).warnings)
-    promote(trial("auth-token-ttl", types.duration(1, 3600), "1m"))
-    assert "etcd_trial has no effect" in str(load(etcd_trial="1m", etcd_auth_token="jwt").warnings)
     promote(trial("listen-metrics-urls", types.string(str, ""), ""))
     with pytest.raises(InvalidInventory, match=r"vars\.etcd_trial: .* uses port 2379 too"):
         load(etcd_trial="http://0.0.0.0:2379")

@@ -82,10 +82,6 @@ NO_PRUNING = {"kind": "directory", "directory": "/mnt/etcd", "prune": False}
             "etcd_restore.passphrase",
         ),
         ({"etcd_root_password": "a"}, {"etcd_root_password": "b"}, "etcd:etcd_root_password"),
-        ({"etcd_options": {"distributed-tracing-address": "a:1"}}, {}, "tracing-address"),
-        ({"etcd_options": {"log-rotation-config-json": "{}"}}, {}, "log-rotation-config-json"),
-        ({"etcd_options": {"host-whitelist": "a.example.com"}}, {}, "host-whitelist"),
-        ({"etcd_options": {"self-signed-cert-validity": 5}}, {}, "self-signed-cert-validity"),
         ({"etcd_ca_cert": FORMER.pem, "etcd_ca_trusted": [1]}, {}, "etcd_ca_cert"),
         ({"ansible_user": "a"}, {"sshUser": "b"}, "etcd:sshUser"),
         ({"ansible_ssh_private_key_file": "a"}, {"sshPrivateKey": "b"}, "etcd:sshPrivateKey"),
@@ -100,13 +96,6 @@ NO_PRUNING = {"kind": "directory", "directory": "/mnt/etcd", "prune": False}
 def test_what_another_value_cancels_gets_a_warning(vars_, settings, message):
     (warning,) = load(vars_, **settings).warnings
     assert f"{message} has no effect" in warning
-
-
-def test_a_lifetime_of_tokens_gets_a_warning_only_with_signed_tokens():
-    options = {"etcd_options": {"auth-token-ttl": 60}}
-    assert load(options).warnings == ()
-    (warning,) = load({**options, "etcd_auth_token": "jwt"}).warnings
-    assert "etcd_options.auth-token-ttl has no effect" in warning
 
 
 def three_hosts(vars_, *own):

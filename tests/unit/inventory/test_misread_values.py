@@ -58,7 +58,6 @@ def inline(text, **settings):
         (ROLE % "prefix: '/${ENV}/'", "placeholder"),
         (ONE % "etcd_clients: {pg: {kind: patroni, prefix: /pg/*/}}", "no wildcards"),
         (ONE % f"etcd_revoked: ['{0xABCDEF << 100}']", f'Write "{0xABCDEF << 100:X}"'),
-        (ONE % "etcd_options: {cipher-suites: [TLS_AES_128_GCM_SHA256]}", "none with ECDSA"),
         (ONE % "etcd_textfile_dir: /data/etcd/metrics", "is inside etcd_data"),
         ("etcd: {hosts: {a: {etcd_seq: 1, ip: 10.0.0.1}}}", "Write 10.0.0.1 as the key"),
         ("etcd: {hosts: {a: {etcd_seq: 1, ansible_host: 10.0.0.1}}}", "If it is only an alias"),

@@ -38,22 +38,6 @@ def test_a_value_for_ansible_in_the_site_file_is_refused(site):
         site("sshUser: !vault x")
 
 
-@pytest.mark.parametrize(
-    "options",
-    [
-        {"tls-min-version": "TLS1.3", "tls-max-version": "TLS1.2"},
-        {"tls-min-version": "TLS1.3", "cipher-suites": ["TLS_AES_128_GCM_SHA256"]},
-        {"cipher-suites": ["ECDHE-RSA-AES128-GCM-SHA256"]},
-        {"listen-metrics-urls": "127.0.0.1:2381"},
-        {"listen-metrics-urls": "https://etcd-1.example.com:2381"},
-        {"listen-metrics-urls": "http://127.0.0.1:2381/metrics"},
-    ],
-)
-def test_options_with_which_etcd_does_not_start_get_a_warning(options):
-    (warning,) = warnings({}, etcd_options=options)
-    assert "etcd does not start" in warning
-
-
 @pytest.mark.parametrize("retention", [0, "0s", "0h0m"])
 def test_a_cluster_without_compaction_gets_a_warning(retention):
     (warning,) = warnings({}, etcd_compaction_retention=retention)

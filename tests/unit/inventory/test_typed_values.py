@@ -134,19 +134,16 @@ def test_an_option_with_which_etcd_does_not_start_is_refused(key, value):
     ("key", "risky", "harmless", "warning"),
     [
         ("unsafe-no-fsync", "yes", False, "loses acknowledged writes"),
-        ("grpc-keepalive-timeout", 20, "20s", 'such as "20s"'),
-        ("grpc-keepalive-interval", 7200000, 7200 * 10**9, "only 7200000 nanoseconds"),
-        ("experimental-compaction-sleep-interval", 10, "5ms", "only 10 nanoseconds"),
         ("pre-vote", False, True, "deposes the leader"),
         ("feature-gates", "InitialCorruptCheck=false", "InitialCorruptCheck=true", "corrupt data"),
         ("experimental-compact-hash-check-enabled", False, True, "corrupt data"),
         ("max-wals", 0, 10, "until the disk is full"),
-        ("max-request-bytes", 10, "10MiB", "refuses ordinary writes"),
+        ("max-request-bytes", 1024, "10MiB", "refuses ordinary writes"),
         ("bcrypt-cost", 4, 12, "easier to guess"),
         ("enable-pprof", True, False, "without a login"),
         ("listen-metrics-urls", "http://0.0.0.0:2381", "http://127.0.0.1:2381", "without TLS"),
-        ("log-outputs", ["/var/log/etcd.log"], ["stderr"], "does not start"),
-        ("socket-options", {"reuse_address": True}, {"reuse-address": True}, "is ignored"),
+        ("log-outputs", ["/data/etcd/log"], ["stderr", "/data/etcd/log"], "without stderr"),
+        ("socket-options", {"reuse-port": True}, {"reuse-address": True}, "a second etcd"),
     ],
 )
 def test_a_risky_option_gets_a_warning(read, version, key, risky, harmless, warning):

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import errno
 import grp
 import os
 import pwd
+import socket
 from pathlib import Path
 from typing import Any
 
@@ -12,10 +14,12 @@ import pytest
 
 from dev.authority import Authority
 from etcd_component.agent.install import configure
+from etcd_component.agent.member.checks import metrics_listeners
 from etcd_component.agent.member.data import data_directory, data_owner
 from etcd_component.agent.member.installation import config_file, drift
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import host
 from etcd_component.shared.adoption.adoption_record import NodeAdoption
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
@@ -264,6 +268,40 @@ def test_quota_below_the_database_is_only_installed_for_a_restore(joined):
 def test_restore_is_refused_before_any_stop_if_the_data_cannot_be_moved(joined):
     joined.mount(joined.data / "member/wal")
     joined.refuses("config --restored 1", Code("mount-within-data"), declared(joined))
+
+
+UNUSABLE = Code("metrics-listener-unusable")
+
+
+@pytest.fixture
+def taken_port():
+    """The setting for metrics on a port that is in use."""
+    with socket.create_server(("127.0.0.1", 0)) as other:
+        yield f"listen-metrics-urls: http://localhost:{other.getsockname()[1]}\n"
+
+
+def test_metrics_are_not_put_on_the_port_of_another_program(joined, taken_port, monkeypatch):
+    monkeypatch.setattr(host, "holder_of_port", lambda *_: "`node_exporter` (process 7)")
+    joined.refuses("config", UNUSABLE, declared(joined, taken_port))
+
+
+@pytest.mark.parametrize("unit", [UNIT, "former.service"])
+def test_metrics_may_use_the_port_of_the_member_itself(joined, taken_port, monkeypatch, unit):
+    if unit != UNIT:
+        markers.note_adoption(joined.paths, NodeAdoption("ab", unit=unit))
+    monkeypatch.setattr(host, "holder_of_port", lambda _, own: "" if own == unit else "`etcd`")
+    joined.run("config", declared(joined, taken_port))
+    assert taken_port in joined.paths.settings.read_text()
+
+
+def test_missing_address_for_metrics_is_refused_only_if_new_or_in_a_move(joined, monkeypatch):
+    monkeypatch.setattr(metrics_listeners, "_bind_error", lambda *_: errno.EADDRNOTAVAIL)
+    urls = "listen-metrics-urls: http://10.0.0.9:2381\n"
+    joined.refuses("config", UNUSABLE, declared(joined, urls))
+    joined.write(joined.paths.settings, settings_with(joined) + urls)
+    joined.run("config", declared(joined))
+    markers.begin_move(joined.paths, "10.0.0.9")
+    joined.refuses("config", UNUSABLE, declared(joined))
 
 
 def test_former_unit_is_unchanged_until_the_switch(joined):

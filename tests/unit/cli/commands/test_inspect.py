@@ -76,8 +76,8 @@ def test_settings_stay(version):
         "metrics": "basic",
         "election-timeout": "5000",
         "auth-token": "jwt,priv-key=/k",
-        "grpc-keepalive-timeout": "30s",
-        "cipher-suites": "TLS_A,TLS_B",
+        "backend-batch-interval": "50ms",
+        "cipher-suites": "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,TLS_RSA_WITH_AES_128_CBC_SHA",
         "enable-pprof": "True",
         "socket-reuse-port": "true",
         "listen-metrics-urls": "http://127.0.0.1:2381",
@@ -94,6 +94,13 @@ def test_settings_stay(version):
         "peer-cert-allowed-hostname",
         "peer-client-cert-auth",
     ]
+
+
+def test_settings_that_etcd_ignores_here_are_left_out():
+    settings = {"grpc-keepalive-timeout": "30s", "host-whitelist": "a", "max-wals": "9"}
+    assert adopting(lambda seq: found(seq, settings=settings))[1].settings.options == {
+        "max-wals": 9
+    }
 
 
 def test_metrics_on_each_hosts_address_stay_reachable():

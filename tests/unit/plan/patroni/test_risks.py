@@ -91,7 +91,7 @@ EDITS = {
     "listener": (POSSIBLE, with_all(used(), listen_address="10.9.9.9"), used()),
     "TLS": (POSSIBLE, used(), used(options={"tls-min-version": "TLS1.3"})),
     "transactions": (CERTAIN, used(), used(options={"max-txn-ops": 1})),
-    "requests": (CERTAIN, used(), used(options={"max-request-bytes": 100})),
+    "requests": (CERTAIN, used(), used(options={"max-request-bytes": 4096})),
     "election": (CERTAIN, used(), used(election_timeout=15000)),
     "only member": (CERTAIN, used(1), used(1, log_level="warn")),
     "only member, failsafe": (

@@ -1,0 +1,73 @@
+"""The refusal of new or changed entries of `etcd_options` that cannot work."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.message import Message
+from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.text import Text, parameter
+from etcd_component.etcd_api.versions import minor_of
+from etcd_component.inventory.option_faults.fault import Config, OptionFault
+from etcd_component.inventory.option_faults.search import find_faults
+from etcd_component.plan import recovery
+from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.render import yaml_text
+
+
+def refuse_unworkable(stack: StackPlan) -> Iterator[Message]:
+    """Refuse each option with which etcd fails, or which it ignores.
+
+    Only warn if a member already has the option with that fault, so that its stack stays
+    updatable. An adoption or a recovery also goes on with a new option that etcd merely ignores.
+    """
+    for plan in stack.clusters:
+        for fault, config in _find_declared(plan).items():
+            is_harmless = fault.is_ignored and (
+                bool(plan.cluster.settings.adopt) or recovery.may_be_exempt(stack)
+            )
+            yield Message.refusal(
+                plan.place,
+                Text(
+                    "{option}: {problem}",
+                    option=parameter(f"etcd_options.{fault.key}"),
+                    problem=fault.problem,
+                ),
+                by_hand(Action.OTHER, fault.fix or "delete it"),
+                only_warns=is_harmless or _is_installed(plan, fault, config),
+            )
+
+
+def _find_declared(plan: ClusterPlan) -> dict[OptionFault, Config]:
+    """Return each fault of the members' new configurations, with one configuration that has it."""
+    settings = plan.cluster.settings
+    if not settings.options:
+        return {}
+    # The only value of a member that the faults depend on is its data directory.
+    texts = {member.instance.data_dir: member.files.config for member in plan.present}
+    has_ecdsa_keys = not settings.keeps_certificates
+    return {
+        fault: config
+        for config in map(yaml_text.load, texts.values())
+        for fault in find_faults(config, settings.minor, has_ecdsa_keys=has_ecdsa_keys)
+    }
+
+
+def _is_installed(plan: ClusterPlan, fault: OptionFault, config: Config) -> bool:
+    """Return whether a member has the same values, with the same fault in its version of etcd."""
+    settings, previous = plan.cluster.settings, plan.previous
+    # Adopted members may still have RSA keys, with which their cipher suites have worked so far.
+    has_ecdsa_keys = not (settings.adopt or previous.adoption.found)
+    wanted = _by_name(config)
+    for record in previous.instances.values():
+        installed = yaml_text.load(record.etcd_config) or {}
+        values = _by_name(installed)
+        if all(values.get(name) == wanted.get(name) for name in (fault.name, *fault.depends_on)):
+            minor = minor_of(record.binary.version) if record.binary else settings.minor
+            if any(
+                map(fault.is_within, find_faults(installed, minor, has_ecdsa_keys=has_ecdsa_keys))
+            ):
+                return True
+    return False
+
+
+def _by_name(config: Config) -> Config:
+    return {key.removeprefix("experimental-"): value for key, value in config.items()}
