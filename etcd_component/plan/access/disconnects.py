@@ -26,8 +26,8 @@ def build_plan(plan: ClusterPlan) -> DisconnectPlan:
     number = before.number + (takes_access or (prunes and plan.access.has_changes))
     earlier = {name: before.pending[name] for name in present if name in before.pending}
     pending = dict.fromkeys(present, UNTRIED) if takes_access else earlier
-    may_grow = bool(prunes or plan.delivery.hold or any(each.repairs for each in plan.staying))
-    return DisconnectPlan(Disconnects(number, pending), _find_removed(plan), may_grow)
+    may_take_more = bool(prunes or plan.delivery.hold or any(each.repairs for each in plan.staying))
+    return DisconnectPlan(Disconnects(number, pending), _find_removed(plan), may_take_more)
 
 
 def _find_removed(plan: ClusterPlan) -> Names:

@@ -113,7 +113,7 @@ class DisconnectPlan:
     """What is pending after the steps, from this update's edit or from earlier ones."""
     removed: Names = field(default_factory=Names)
     """The users and roles to delete first."""
-    may_grow: bool = False
+    may_take_more: bool = False
     """Whether a step or the delivery may take access away that the edit does not name."""
 
 

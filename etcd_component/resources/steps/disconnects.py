@@ -49,7 +49,7 @@ def schedule(
     """
     plan = context.plan
     owed = plan.disconnects.owed
-    if sdk.is_mocked() or not (owed.pending or plan.disconnects.may_grow):
+    if sdk.is_mocked() or not (owed.pending or plan.disconnects.may_take_more):
         return pulumi.Output.from_input(_encode(Disconnects(owed.number)))
     if pulumi.runtime.is_dry_run():
         # Which members answer is unknown. Say so, to keep a saved plan valid either way.
