@@ -24,6 +24,7 @@ from etcd_component.inventory.checks import (
     metrics_addresses,
     misread_values,
     no_effect,
+    pasted_values,
 )
 from etcd_component.inventory.reading import playbook_folders, vars_folders
 from etcd_component.inventory.reading.groups import Group, read_groups
@@ -266,6 +267,7 @@ def validate(
         misread_values.check(clusters, diagnostics)
         former_settings.check(clusters, diagnostics)
         for cluster in clusters:
+            pasted_values.check(cluster, diagnostics)
             for advice in cross_checks.advice(cluster):
                 diagnostics.warn(Text("cluster {name}: {advice}", name=cluster.name, advice=advice))
 

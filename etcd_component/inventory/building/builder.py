@@ -1,5 +1,6 @@
 """Builds a cluster from an inventory group: variables become settings, hosts become instances."""
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -25,7 +26,8 @@ from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.login_fields import LOGIN
 from etcd_component.inventory.schema.parameters import PARAMETERS, level_of
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.inventory.values import require_plain
+from etcd_component.inventory.values import format_value, require_plain
+from etcd_component.inventory.values.characters import read_naming_pasted
 from etcd_component.inventory.values.network import MAX_PORT, address, ssh_host
 from etcd_component.inventory.values.quantities import TICKS_PER_ELECTION
 from etcd_component.model import Cluster, Instance, Node, Settings, releases
@@ -66,6 +68,8 @@ class ClusterBuilder:
     settings: Settings
     instances: list[InstanceBuilder]
     previous: ClusterRecord = field(repr=False)
+    is_for_update: bool = True
+    """False for a command that only looks at the cluster."""
 
     @property
     def is_adopted(self) -> bool:
@@ -105,7 +109,8 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
     was_adopted = previous.adoption.found is not None
     trusted_cas.check(settings, vars_, diagnostics, is_adopted=was_adopted or "etcd_adopt" in vars_)
     builders = [_build_instance(name, host, context, diagnostics) for host in group.hosts]
-    cluster = ClusterBuilder(group, name, settings, [*filter(None, builders)], previous)
+    instances = [*filter(None, builders)]
+    cluster = ClusterBuilder(group, name, settings, instances, previous, context.needs_ca)
     if settings.install == "upload" and not context.offline:
         _check_archive_files(cluster, vars_, diagnostics)
     cluster.settings = trusted_cas.check_external_ca(cluster.cluster(), vars_, context, diagnostics)
@@ -329,7 +334,7 @@ def _build_instance(
         )
     login_is_valid = all(row.field in values for row in LOGIN if row.name in vars_)
     with diagnostics.at(host.location):
-        node_address = address(host.key)
+        node_address = _read_address(host.key, values.get("host", ""))
         login_options = context.pop_login_options(ssh_host(host.key), values)
         # Start with a login without keys. `look_up_logins` adds them later, unless the machine is
         # lost.
@@ -344,3 +349,17 @@ def _build_instance(
         valid_options = login_options if login_is_valid else None
         return InstanceBuilder(host.location, instance, valid_options, vars_)
     return None
+
+
+def _read_address(key: Any, for_ssh: str) -> str:
+    """Read a host's key. `for_ssh` is its `ansible_host`, or empty. Raises InvalidValue."""
+    if not re.fullmatch(r"[\w.-]*_[\w.-]*", str(key), re.ASCII):
+        return str(read_naming_pasted(address, key))
+    example = (
+        f", such as {for_ssh} if they reach it there" if for_ssh and "_" not in for_ssh else ""
+    )
+    raise InvalidValue(
+        either("the key of a host is", "this is")
+        + f" the member's address, but {format_value(key)} is neither an IP address nor a DNS name",
+        f"replace it with the address that the other members connect to{example}",
+    )

@@ -8,7 +8,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.inventory.schema import access_fields, delivery_fields
 from etcd_component.inventory.schema.entries import pop_required, read_fields
-from etcd_component.inventory.values import Located, is_spelling_of, rbac
+from etcd_component.inventory.values import Located, is_spelling_of, prefixes, rbac
 from etcd_component.model import ROOT, Client, Delivery, Kind, Permission
 from etcd_component.model.delivery import usual_directory
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
@@ -30,7 +30,9 @@ _KIND_OF_FIELD: Final[Mapping[str, Kind]] = {
 """Fields that only one kind of client has."""
 _OF_PATRONI: Final = ("patroni", "vip-manager")
 _PATRONI_FIELDS: Final = tuple(
-    replace(each, type=replace(each.type, read=rbac.directory)) if each.name == "prefix" else each
+    replace(each, type=replace(each.type, read=prefixes.directory))
+    if each.name == "prefix"
+    else each
     for each in access_fields.OF_CLIENT
 )
 """The fields of Patroni and vip-manager clients, whose prefix needs a slash at both ends."""

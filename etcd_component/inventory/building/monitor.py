@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from etcd_component import ssh
 from etcd_component.inventory import values
+from etcd_component.inventory.checks import pasted_values
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.declarations import Declaration, readers, with_defaults
 from etcd_component.inventory.schema.login_fields import LOGIN
@@ -209,6 +210,7 @@ def build_monitor(
     if "listen" in fields:
         fields["listen_address"], fields["port"] = fields.pop("listen")
     monitor = Monitor(Node(address, login), runbook_url=context.runbook_url, **fields)
+    pasted_values.check_monitor(located.location, monitor, context.previous.monitor, diagnostics)
     return MonitorBuilder(located.location, monitor)
 
 

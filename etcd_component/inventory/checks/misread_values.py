@@ -11,12 +11,14 @@ from typing import Final
 
 from etcd_component.advice.text import Text, either, parameter
 from etcd_component.inventory.building.builder import ClusterBuilder, InstanceBuilder
+from etcd_component.inventory.checks import pasted_values
 from etcd_component.inventory.plaintext_secrets import DECLARED
 from etcd_component.inventory.schema.former_variables import ADDRESSES
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import NAMESPACE, OBJECTS, SECRET_SETTINGS, StackSettings
 from etcd_component.inventory.values import Located, as_list, format_value, is_switch, leaves, proxy
 from etcd_component.inventory.values.age_keys import is_declined
+from etcd_component.inventory.values.characters import find_slip
 from etcd_component.inventory.values.references import is_unfilled
 from etcd_component.model import Permission
 from etcd_component.model.errors import Diagnostics
@@ -60,6 +62,9 @@ def check_settings(settings: StackSettings, diagnostics: Diagnostics) -> None:
     ]
     monitor = [settings.monitor] if settings.monitor else []
     _warn_of_placeholders((*own, *settings.context.defaults.values(), *monitor), diagnostics)
+    if slip := find_slip(settings.context.runbook_url):
+        # The state does not show whether it is new.
+        pasted_values.report(f"{NAMESPACE}:etcd_runbook_url", slip, diagnostics, only_warns=True)
 
 
 def _warn_of_placeholders(values: Iterable[Located], diagnostics: Diagnostics) -> None:
@@ -114,13 +119,24 @@ def _permission_advice(permission: Permission, *, of_client: bool) -> str:
         return (
             f"etcd has no wildcards, so the * of {format_value(key)} matches only a *. Write {fix}"
         )
+    if of_client and permission.scope == "key":
+        return _leader_key_advice(key)
     if permission.scope == "key" and key.endswith("/"):
         return (
             f"the key {format_value(key)} does not include the keys below it. Write it as a prefix"
         )
-    if key != key.strip():
-        return f"the spaces at the ends of {format_value(key)} are part of the key. Delete them"
     return ""
+
+
+def _leader_key_advice(key: str) -> str:
+    """Return the advice for a key of vip-manager that is a scope's prefix, or ends with a slash."""
+    name = key.rstrip("/")
+    if name == key and (key.endswith("leader") or not re.fullmatch(r"(/[\w.-]+){2}", key)):
+        return ""
+    meant = f"{name.removesuffix('/leader')}/leader"
+    return (
+        f"vip-manager watches one key, and Patroni never writes {format_value(key)}. Write {meant}"
+    )
 
 
 def _serial_warnings(cluster: ClusterBuilder) -> Iterator[str]:

@@ -12,6 +12,7 @@ from etcd_component.inventory.values import files, format_value, network, quanti
 from etcd_component.inventory.values.characters import require_printable
 from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import InvalidValue
+from etcd_component.shared.backups import s3_endpoint
 
 _ARCHIVES: Final = frozenset({"GLACIER", "DEEP_ARCHIVE"})
 _BUCKET_SCHEME: Final = re.compile(r"(s3a?://|arn:aws[a-z-]*:s3:::)", re.IGNORECASE)
@@ -98,17 +99,21 @@ def _endpoint(value: Any) -> str:
         fields = _bucket_and_prefix(_BUCKET_SCHEME.sub("", url))
         fix = f"write {fields}, and a url such as https://s3.eu-central-1.amazonaws.com"
         raise InvalidValue(f"{format_value(url)} names a bucket, not its server", fix)
-    if "://" not in url:
-        fix = f"write https://{url.partition('/')[0]}, or http:// if the server has no TLS"
+    if "://" not in url and re.fullmatch(r".+[.:]\w+", server := url.partition("/")[0]):
+        fix = f"write https://{server}, or http:// if the server has no TLS"
         raise InvalidValue(f"{format_value(url)} is not the URL of a server", fix)
     parts = network.url_parts(url)
     if parts.scheme not in {"http", "https"} or not _is_server(parts):
         fix = "write one such as https://s3.example.com or http://10.0.0.9:9000"
         raise InvalidValue(f"{format_value(url)} is not the URL of a server", fix)
     if parts.path:
-        fix = f"write url: {parts.scheme}://{parts.netloc}"
+        origin = f"{parts.scheme}://{parts.netloc}"
+        fix = f"write url: {origin}"
         if ".console." in f".{parts.hostname}":
             fix = "write the endpoint, not the console: https://s3.eu-central-1.amazonaws.com"
+        elif (amazon := s3_endpoint.parse(origin)) and amazon.bucket and not amazon.private:
+            fields = _bucket_and_prefix(amazon.bucket + parts.path)
+            fix = f"write url: https://{amazon.server}, and the rest as {fields}"
         else:
             fix += f", and the rest as {_bucket_and_prefix(parts.path)}"
         raise InvalidValue(f"{format_value(url)} is not the URL of a server: it has a path", fix)

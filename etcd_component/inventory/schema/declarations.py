@@ -14,6 +14,7 @@ from typing import Any, Final, Self, TypeVar
 
 from etcd_component.inventory.schema.value_types import ValueType
 from etcd_component.inventory.values import Reader
+from etcd_component.inventory.values.characters import read_naming_pasted
 from etcd_component.model import Instance, Settings
 from etcd_component.model.etcd_keys import keys_of
 
@@ -57,6 +58,12 @@ class Declaration:
     """A valid value other than the default."""
     in_model: str = ""
     """The name of the model's field for this value; empty if that is `name` without `etcd_`."""
+
+    def read(self, value: Any) -> Any:
+        """Convert a value for the model. Raises InvalidValue."""
+        if self.type.is_secret:
+            return self.type.read(value)
+        return read_naming_pasted(self.type.read, value)
 
     @property
     def field(self) -> str:
@@ -151,4 +158,4 @@ def with_defaults(model: type, *declarations: _Declared) -> tuple[_Declared, ...
 
 def readers(declarations: Iterable[Declaration]) -> dict[str, Reader]:
     """Return the reader of each declaration, by name."""
-    return {declaration.name: declaration.type.read for declaration in declarations}
+    return {declaration.name: declaration.read for declaration in declarations}

@@ -6,6 +6,7 @@ from typing import Any, TypeVar
 from etcd_component.inventory import values
 from etcd_component.inventory.schema.declarations import Declaration, readers
 from etcd_component.inventory.values import Located, Reader, rbac
+from etcd_component.inventory.values.characters import read_naming_pasted
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue, redact_key
 from etcd_component.text.suggestions import hint
 from etcd_component.text.words import join_words
@@ -24,7 +25,7 @@ def read_by_name(
     for key, value in located.value.items():
         location = f"{located.location}.{key}"
         with diagnostics.at(location):
-            name = read_name(key)
+            name = read_naming_pasted(read_name, key)
             entries[name] = read(name, Located(values.require_plain(value), location), diagnostics)
     return tuple(entries[name] for name in sorted(entries))
 

@@ -15,7 +15,7 @@ from etcd_component.text.suggestions import closest
 
 def read(parameter: Parameter, value: Any) -> Any:
     """Convert a parameter's value for the model. Raises InvalidValue, also for Jinja."""
-    return parameter.type.read(values.require_plain(value))
+    return parameter.read(values.require_plain(value))
 
 
 PARAMETERS: Final = MappingProxyType(

@@ -14,6 +14,7 @@ from etcd_component.inventory.values import (
     files,
     network,
     pki,
+    prefixes,
     proxy,
     quantities,
     rbac,
@@ -295,7 +296,7 @@ KEY_RANGE: Final = replace(
     list_of(rbac.key_range, "a list of two keys", minItems=2, maxItems=2),
     spellings={"type": "array", "items": KEY.accepted, "minItems": 2, "maxItems": 2},
 )
-CLIENT_PREFIX: Final = or_number(string(rbac.client_prefix, "text", pattern="[^/]"))
+CLIENT_PREFIX: Final = or_number(string(prefixes.client_prefix, "text", pattern="[^/]"))
 CERT_LOGINS: Final = ValueType(
     rbac.cert_logins,
     f"{BOOLEAN.text}, `{PREPARE}`",

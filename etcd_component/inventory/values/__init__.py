@@ -147,6 +147,8 @@ def _is_for_pulumi(key: Any, value: Any) -> bool:
 
 def not_text_error(value: Any) -> InvalidValue:
     """Return the error for a value that is not text. It shows the value, so pass no secret."""
+    if value is None:
+        return InvalidValue("an entry has no value", "set one, or delete the entry")
     fix = fix_for_text(value, f'write it in quotes: "{value}"')
     return InvalidValue(f"{format_value(value)} is not text", fix)
 
@@ -229,6 +231,7 @@ def integer(lowest: int, highest: int, unit: str = "") -> Reader:
     def read(value: Any) -> int:
         number = as_integer(value)
         if number is None:
+            refuse_leading_zero(value)
             raise InvalidValue(f"{format_value(value)} is not a whole number", fix)
         if not lowest <= number <= highest:
             raise InvalidValue(f"{number}{unit} is not between {lowest} and {highest}", fix)
@@ -252,6 +255,15 @@ def as_integer(value: Any) -> int | None:
     ):
         return int(trim(value))
     return value if isinstance(value, int) else None
+
+
+def refuse_leading_zero(value: Any) -> None:
+    """Raise InvalidValue for a number with a leading zero, which Ansible would read as octal."""
+    if isinstance(value, str) and re.fullmatch(r"0[0-9]{1,19}", digits := trim(value)):
+        fix = f"write {int(digits)}"
+        if max(digits) < "8" and int(digits, 8) != int(digits):
+            fix += f", or {int(digits, 8)} if it is octal"
+        raise InvalidValue(f"{digits} has a leading zero", fix)
 
 
 def spellings_of(word_: str) -> str:

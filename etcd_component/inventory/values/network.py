@@ -86,7 +86,8 @@ def cluster_name(value: Any) -> str:
     if all(_LABEL.fullmatch(label) for label in name.split(".")):
         return name
     suggestion = re.sub(r"[^a-z0-9.]+", "-", name.lower()).strip("-.")
-    example = f', such as "{suggestion}"' if suggestion and _LABEL.fullmatch(suggestion) else ""
+    is_similar = re.fullmatch(r"[\w .-]+", name, re.ASCII) and _LABEL.fullmatch(suggestion)
+    example = f', such as "{suggestion}"' if is_similar else ""
     raise InvalidValue(
         f"{format_value(name)} is not a DNS name",
         f"use lower-case letters and digits, with hyphens between them{example}",
@@ -187,6 +188,9 @@ def certificate_names(value: Any) -> tuple[str, ...]:
 
 
 def _host_name(name: str) -> str:
+    if re.fullmatch(r"\d+(\.\d+){3}", name) and re.search(r"\b0\d", name):
+        problem = f"{format_value(name)} has a leading zero, which some programs read as octal"
+        raise InvalidValue(problem, "write the machine's address without leading zeros")
     if re.fullmatch(r"[\d.]+", name):
         raise InvalidValue(
             f"{format_value(name)} is not an IPv4 address", "write four numbers from 0 to 255"
@@ -205,7 +209,7 @@ def _host_name(name: str) -> str:
         return name
     raise InvalidValue(
         f"{format_value(name)} is neither an IP address nor a DNS name",
-        "use letters, digits and hyphens, with dots between",
+        "write the IP address, or a name that DNS resolves: letters, digits, hyphens and dots",
     )
 
 

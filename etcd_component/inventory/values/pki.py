@@ -12,6 +12,7 @@ from etcd_component.inventory.values import (
     generation,
     is_spelling_of,
     items,
+    refuse_leading_zero,
     require_fit_on_command_line,
 )
 from etcd_component.model import EXTERNAL, Authority
@@ -96,6 +97,7 @@ def authority(value: Any) -> Authority:
         return EXTERNAL
     number = as_integer(value)
     if number is None or not 1 <= number <= MAX_AUTHORITY:
+        refuse_leading_zero(value)
         raise InvalidValue(
             f"{format_value(value)} is neither a number from 1 to {MAX_AUTHORITY} nor {EXTERNAL}",
             Text(

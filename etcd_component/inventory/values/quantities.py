@@ -5,7 +5,13 @@ from fractions import Fraction
 from types import MappingProxyType
 from typing import Any, Final
 
-from etcd_component.inventory.values import Reader, as_integer, format_value, integer
+from etcd_component.inventory.values import (
+    Reader,
+    as_integer,
+    format_value,
+    integer,
+    refuse_leading_zero,
+)
 from etcd_component.model.errors import InvalidValue
 from etcd_component.text.input_text import trim
 
@@ -65,6 +71,7 @@ def byte_count(value: Any) -> int:
         return number
     match = re.fullmatch(rf"(?i)({_NUMBER})\s?(?:([kmgt])(i?)b?|b|bytes)", trim(str(value)))
     if not match:
+        refuse_leading_zero(value)
         raise InvalidValue(
             f"{format_value(value)} is not a size", 'write bytes, or a size such as "8GiB"'
         )
@@ -189,7 +196,7 @@ def amount(lowest: int, highest: int, unit: str) -> Reader:
             count, rest = divmod(duration(value, f'"{lowest or 1} {unit}"'), _UNITS[unit])
             if rest:
                 problem = f"{format_value(value)} is not a whole number of {unit}"
-                raise InvalidValue(problem, f"write {max(count, lowest)}, or another number")
+                raise InvalidValue(problem, f"write {max(count + 1, lowest)}, or another number")
             value = count
         return read_integer(value)
 

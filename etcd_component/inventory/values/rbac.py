@@ -118,37 +118,6 @@ def key_range(value: Any) -> tuple[str, str]:
     return first, end
 
 
-def client_prefix(value: Any) -> str:
-    """Read the prefix of one program's keys, with or without slashes at its ends."""
-    prefix_ = prefix(value)
-    if not prefix_.strip("/") or re.fullmatch(r"/*\.?\*+", prefix_):
-        fix: str = Text(
-            "write one such as /app/; a role in {etcd_roles} may have permission for all keys"
-        )
-        raise InvalidValue(f"{format_value(prefix_)} matches the keys of all clients", fix)
-    if prefix_.endswith("*"):
-        fix = f"write {prefix_.rstrip('.*').removesuffix('/')}/"
-        raise InvalidValue(f"{format_value(prefix_)} ends with *, but etcd has no wildcards", fix)
-    if "//" in prefix_:
-        raise InvalidValue(
-            f"{format_value(prefix_)} has two slashes in a row", "delete one of them"
-        )
-    return prefix_
-
-
-def directory(value: Any) -> str:
-    """Read a client's prefix that begins and ends with a slash, as Patroni's prefixes do."""
-    prefix_ = client_prefix(value)
-    if not prefix_.startswith("/"):
-        raise InvalidValue(
-            f"{format_value(prefix_)} does not begin with a slash", f"write /{prefix_.strip('/')}/"
-        )
-    if not prefix_.endswith("/"):
-        problem = f"{format_value(prefix_)} matches {prefix_}2 and {prefix_}-old too"
-        raise InvalidValue(problem, f"end it with a slash: {prefix_}/")
-    return prefix_
-
-
 def cert_logins(value: Any) -> bool | str:
     """Read true, false or `prepare`."""
     if is_spelling_of(value, PREPARE):

@@ -408,7 +408,7 @@ def test_alternative_names_of_a_variable_must_have_the_same_value(
         ("etcd_port", 0, "0 is not between 1 and 65535"),
         ("etcd_port", 65536, "65536 is not between 1 and 65535"),
         ("etcd_port", "0x94b", '"0x94b" is not a whole number'),
-        ("etcd_port", "010", '"010" is not a whole number'),
+        ("etcd_port", "010", "010 has a leading zero"),
         ("etcd_port", 23.5, "23.5 is not a whole number"),
         ("etcd_port", True, "true is not a whole number"),
         ("etcd_learner", "maybe", "is neither true nor false"),
@@ -558,7 +558,7 @@ def test_variables_of_other_modules_are_ignored(read: Read) -> None:
         (10.1, "10.1 is not an address"),
         ("10.10.10", "is not an IPv4 address"),
         ("10.10.10.256", "is not an IPv4 address"),
-        ("10.10.10.010", "is not an IPv4 address"),
+        ("10.10.10.010", "has a leading zero"),
         ("10.10.10.10:22", "has a port"),
         ("10.10.10.[10:12]", "is a range of hosts"),
         ("[10.0.0.1]", "has brackets"),
@@ -596,7 +596,7 @@ def test_several_members_cannot_use_loopback(errors: Errors, host: str) -> None:
         (0, "0 is not between 1"),
         (-1, "-1 is not between 1"),
         ("one", '"one" is not a whole number'),
-        ("01", '"01" is not a whole number'),
+        ("01", "01 has a leading zero"),
         (1.5, "1.5 is not a whole number"),
         (True, "true is not a whole number"),
         (None, "it has no value"),
@@ -957,7 +957,7 @@ def test_locations_contain_the_file(yaml_file: Callable[..., Path], errors: Erro
     file = yaml_file("etcd: {hosts: {10.10.10.10: {etcd_seq: 010}}}")
     (error,) = errors(inventory.read_file(file), source="pigsty.yml")
     assert error.location == "pigsty.yml: etcd.hosts.10.10.10.10.etcd_seq"
-    assert '"010" is not a whole number' in error.problem
+    assert "010 has a leading zero" in error.problem
 
 
 @pytest.mark.parametrize(

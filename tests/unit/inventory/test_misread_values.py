@@ -54,7 +54,6 @@ def inline(text, **settings):
         (HOST % "ip: 10.0.0.2/24, access_ip: 10.0.0.3", "Write 10.0.0.2 as the key"),
         ("etcd: {hosts: {a.example: {etcd_seq: 1, ip: 10.0.0.1}}}", "etcd_listen_address: 10.0"),
         (ROLE % "key: /app/", "does not include the keys below it"),
-        (ROLE % "prefix: '/app/ '", "spaces"),
         (ROLE % "prefix: '/${ENV}/'", "placeholder"),
         (ONE % "etcd_clients: {pg: {kind: patroni, prefix: /pg/*/}}", "no wildcards"),
         (ONE % f"etcd_revoked: ['{0xABCDEF << 100}']", f'Write "{0xABCDEF << 100:X}"'),

@@ -9,7 +9,7 @@ from pathlib import PurePosixPath
 from typing import Any
 
 from etcd_component.etcd_api.members import Member
-from etcd_component.inventory.values import rbac
+from etcd_component.inventory.values.prefixes import directory
 from etcd_component.model import releases
 from etcd_component.model.errors import InvalidValue
 from etcd_component.shared.adoption.adoption import endpoint, obstacles
@@ -154,7 +154,7 @@ def _clients(scopes: Sequence[Scope]) -> dict[str, dict[str, str]]:
 def _valid_prefixes(prefixes: Collection[str]) -> Iterator[str]:
     for prefix in sorted({client_prefix(each, prefixes) for each in prefixes}):
         try:
-            yield rbac.directory(prefix)
+            yield directory(prefix)
         except InvalidValue:
             continue
 
