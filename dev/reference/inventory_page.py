@@ -8,6 +8,7 @@ from etcd_component.inventory import stack_config, values
 from etcd_component.inventory.building import access
 from etcd_component.inventory.reading import limits
 from etcd_component.inventory.schema import former_variables
+from etcd_component.plan.access import size_limit
 from etcd_component.shared.values.sizes import MIB
 
 _COUNTS: Final = {
@@ -16,7 +17,9 @@ _COUNTS: Final = {
     "lines with an `etcd_seq`": limits.MAX_INSTANCES,
     "instances on one machine": limits.MAX_NEIGHBOURS,
     "characters in the name of a group or host": limits.MAX_NAME,
-    "entries in each of `etcd_roles`, `etcd_users` and `etcd_clients`": access.MAX_ENTRIES,
+    "users of a cluster, and its roles, each with those of its clients": size_limit.MAX_DECLARED,
+    "entries in each of `etcd_roles`, `etcd_users` and `etcd_clients`, if a cluster already has"
+    " more": access.MAX_ENTRIES,
     "permissions of all roles, plus roles of all users": access.MAX_GRANTS,
     "keys and values, without other programs' variables; every"
     f" {limits.TEXT_PER_VALUE} characters of a text count as one more": limits.MAX_VALUES,

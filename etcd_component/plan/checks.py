@@ -21,6 +21,7 @@ from etcd_component.plan.access import (
     former_files,
     generations,
     root_password,
+    size_limit,
     unfilled_secrets,
 )
 from etcd_component.plan.adoption import adopted_settings, adoption_refusals
@@ -189,6 +190,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(ca_rotation.refuse_skipped_steps),
         _each_cluster(ca_rotation.refuse_dropping_first_ca),
         _each_cluster(permanent_revocations.refuse_too_many),
+        _each_cluster(size_limit.refuse_too_many),
         options.refuse_unworkable,
         _each_cluster(etcd_bugs.refuse_patroni_lockout),
         _each_cluster(root_password.refuse_unknown_password),
