@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.node_state import Seen
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.runtime import markers, node_state
+from etcd_component.shared.members.peer import Peer
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -18,7 +19,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
     from etcd_component.shared.machine.paths import Paths
-    from etcd_component.shared.members.peer import Peer
 
 
 def known_replacement(instance: Instance, state: NodeState) -> Replaced | None:
@@ -47,9 +47,14 @@ def peers(instance: Instance) -> list[Peer]:
 
     `Instance.known_peers` alone lacks the members that have joined since this one was last updated.
     """
-    own, seen = wal.cluster_id(instance.data), node_state.members_seen(instance.paths)
-    named = (f"{member.name}={member.peer_url}" for member in seen if member.cluster_id == own)
+    named = (f"{member.name}={member.url}" for member in last_seen_members(instance))
     return instance.known_peers(",".join(named))
+
+
+def last_seen_members(instance: Instance) -> list[Peer]:
+    """Return the recorded member list of the data's cluster; empty if there is none."""
+    own, seen = wal.cluster_id(instance.data), node_state.members_seen(instance.paths)
+    return [Peer(member.name, member.peer_url) for member in seen if member.cluster_id == own]
 
 
 def left_behind(instance: Instance, state: NodeState) -> list[Seen]:

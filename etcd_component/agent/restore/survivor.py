@@ -15,12 +15,12 @@ from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.shared.io.output import doing, refuse, warn
+from etcd_component.shared.members.peer import Peer
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.shared.members.peer import Peer
 
 _SECONDS = 120
 """The timeout for asking a member's revision. The member hashes all its data to answer."""
@@ -102,7 +102,7 @@ def _refuse_with_leader(instance: Instance, client: EtcdClient) -> None:
 
 
 def _refuse_if_peer_is_newer(instance: Instance, client: EtcdClient, peers: list[Peer]) -> None:
-    """Raise Refusal if a peer has newer data, and warn of peers that do not answer.
+    """Raise Refusal if a peer has newer data, and warn of members that do not answer.
 
     The peer ports are queried, because members without a quorum answer only there.
     """
@@ -111,7 +111,7 @@ def _refuse_if_peer_is_newer(instance: Instance, client: EtcdClient, peers: list
     for peer in peers:
         revision = client.history(peer.url, seconds=_SECONDS).revision
         if revision is None:
-            silent.append(peer.name)
+            silent.append(peer)
             continue
         if own is None:
             refuse(
@@ -124,5 +124,20 @@ def _refuse_if_peer_is_newer(instance: Instance, client: EtcdClient, peers: list
                 f"{peer.name} has newer data than {name} (revision {revision}, not {own}); no"
                 f" changes were made. Restore from: {peer.name}"
             )
-    if silent:
-        warn(f"{', '.join(silent)} did not answer, and may have newer data than {name}")
+    if names := [peer.name for peer in _without_removed(instance, client, silent)]:
+        warn(f"{', '.join(names)} did not answer, and may have newer data than {name}")
+
+
+def _without_removed(instance: Instance, client: EtcdClient, peers: list[Peer]) -> list[Peer]:
+    """Return the peers that are in this member's last member list; all if that is unknown.
+
+    A node's recorded peers are from its last start, so they include members removed since then.
+    """
+    answer = client.members_or_none(instance.peer_url) or ()
+    listed = [Peer(member.label, member.peer_url) for member in answer]
+    listed = listed or record.last_seen_members(instance)
+    if not listed:
+        return peers
+    # Match the name too, because a member that is moving is listed at its former address.
+    names, urls = {member.name for member in listed}, {member.url for member in listed}
+    return [peer for peer in peers if peer.name in names or peer.url in urls]

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.decide.node_state import Replaced
-from etcd_component.agent.etcd import election
+from etcd_component.agent.decide.node_state import Replaced, Seen
+from etcd_component.agent.etcd import election, wal
 from etcd_component.agent.member.process import readiness, shutdown
 from etcd_component.agent.restore import survivor
 from etcd_component.agent.runtime import markers
@@ -180,3 +180,22 @@ def test_a_member_with_a_leader_is_not_compared_with_its_peers(instance, tmp_pat
     members = Members(own=7, other=8)
     members.has_leader, members.membership = lambda _: True, lambda *_: Membership(1, ())
     assert copy(instance, members, tmp_path, monkeypatch) == "data"
+
+
+@pytest.mark.parametrize("answers", [True, False])
+def test_a_removed_member_is_not_said_to_have_newer_data(
+    instance, machine, tmp_path, monkeypatch, capsys, answers
+):
+    """etcd-2 is listed at a former address, and etcd-3 was removed since this member's start."""
+    machine.write(instance.paths.known_peers, f"etcd-2={OTHER}\netcd-3=https://10.0.0.3:2380")
+    listed = (Member(1, "etcd-1", (OWN,), ()), Member(2, "etcd-2", ("https://former:2380",), ()))
+    members = Members()
+    members.starts = False
+    if answers:
+        members.members_or_none = lambda url: listed if url == OWN else None
+    else:
+        cluster = wal.cluster_id(instance.data)
+        seen = [Seen(cluster, 2, "etcd-2", OTHER, "")]
+        markers.note_members_seen(instance.paths, seen)
+    copy(instance, members, tmp_path, monkeypatch)
+    assert "warning: etcd-2 did not answer" in capsys.readouterr().out
