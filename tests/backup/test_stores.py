@@ -157,3 +157,21 @@ def test_a_directory_without_hard_links_is_supported(
     with pytest.raises(AlreadyThere):
         store.put(NAME, source)
     assert store.files() == {NAME: source.stat().st_size}
+
+
+@pytest.mark.root
+@pytest.mark.parametrize("size", [10, 1_000_003])
+def test_no_store_is_blamed_for_a_full_disk_here(store, source, tmp_path, size):
+    source.write_bytes(bytes(size))
+    store.put(NAME, source)
+    disk = tmp_path / "disk"
+    disk.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=4k", "tmpfs", disk], check=True)
+    try:
+        (disk / "other").write_bytes(bytes(4096))
+        with pytest.raises(StoreError, match=rf"this machine: No space .*\({disk}\)\. Free space"):
+            store.get(NAME, disk / "copy")
+        (disk / "other").unlink()
+        assert not any(disk.iterdir())
+    finally:
+        subprocess.run(["umount", disk], check=True)

@@ -707,7 +707,7 @@ def backups_fail(s: Series, cls: str) -> list[Firing]:
     return [
         Firing("EtcdBackupOld", 1, f"{cls}-1 finds no recent backup in target offsite", target),
         Firing("EtcdBackupUnverified", 1, verification, target),
-        Firing("EtcdBackupTargetDown", 1, f"{cls}-1 cannot use the backup target offsite", target),
+        Firing("EtcdBackupTargetDown", 1, f"{cls}-1 cannot back up to the target offsite", target),
         Firing("EtcdBackupSpaceLow", 1, f"{cls}-1 has too little free space to take a backup"),
         Firing("EtcdBackupsOutgrowDisk", 1, outgrown, {"mount": "/"}),
     ]

@@ -32,6 +32,8 @@ After a failure:
 - In 4: the backup stays, but not as a verified one, and step 5 is skipped for that target.
 - In 5: the new backup counts, and the old ones stay until the next pruning.
 
+The record tells a target's failures from those of the node, such as a full work directory.
+
 `agent/restore/__init__.py` has the way from a backup to a cluster. The snapshots before an upgrade
 (`agent/upgrade/snapshot.py`) and in a destroy (`agent/install/final_snapshot.py`) go to no target.
 """

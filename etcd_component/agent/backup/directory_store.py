@@ -17,13 +17,15 @@ from etcd_component.shared.backups.stores import (
     AlreadyThere,
     StoreError,
     blame_local_file,
+    open_download,
 )
 from etcd_component.shared.io import files
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
 _PART = ".part"
+_PIECE = 1024 * 1024
 _NO_HARD_LINKS = {errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS, errno.EMLINK}
 """The errors with which exFAT, SMB and mounted buckets refuse a hard link."""
 
@@ -44,7 +46,7 @@ class DirectoryStore:
         self._require_disk()
         sizes = {}
         with (
-            blame_local_file(self.directory, "cannot be read"),
+            self._reporting("cannot be read"),
             contextlib.suppress(FileNotFoundError),
         ):
             for entry in os.scandir(self.directory):
@@ -59,7 +61,7 @@ class DirectoryStore:
         """Store a file. A temporary name keeps an interrupted copy from counting as a backup."""
         self._require_disk()
         part = self.directory / f"{name}{_PART}"
-        with blame_local_file(self.directory, "does not take the backup"):
+        with self._reporting("does not take the backup"):
             files.make_directory(self.directory, files.PRIVATE)
             files.remove(part)
             try:
@@ -72,26 +74,41 @@ class DirectoryStore:
     def get(self, name: str, target: Path) -> None:
         """Copy a file to `target`, where the caller may change it."""
         self._require_disk()
-        with blame_local_file(self.directory, "cannot be read"):
+        with self._reporting("cannot be read"):
             try:
-                _copy(self.directory / name, target)
+                origin = (self.directory / name).open("rb")
             except FileNotFoundError:
                 raise StoreError(f"there is no {self.directory / name}") from None
+            with origin, open_download(target) as stream:
+                writer = files.SteadyWriter(stream)
+                while piece := origin.read(_PIECE):
+                    with blame_local_file(target):
+                        writer.write(piece)
+                with blame_local_file(target):
+                    writer.flush()
 
     def remove(self, name: str) -> None:
         """Delete a file."""
         self._require_disk()
-        with blame_local_file(self.directory, "does not let a backup be deleted"):
+        with self._reporting("does not let a backup be deleted"):
             files.remove(self.directory / name)
 
     def clean_up(self, is_own: Callable[[str], bool]) -> None:
         """Remove the temporary files of copies that were killed."""
         self._require_disk()
-        with blame_local_file(self.directory, "does not let a file be deleted"):
+        with self._reporting("does not let a file be deleted"):
             for part in self.directory.glob(f"*{_PART}"):
                 with contextlib.suppress(FileNotFoundError):
                     if is_own(part.stem) and time.time() - part.stat().st_mtime > ABANDONED:
                         part.unlink()
+
+    @contextlib.contextmanager
+    def _reporting(self, problem: str) -> Iterator[None]:
+        """Turn an OSError into a StoreError that says which problem the directory has."""
+        try:
+            yield
+        except OSError as error:
+            raise StoreError(f"{self.directory} {problem}: {error.strerror or error}") from error
 
     def _require_disk(self) -> None:
         """Raise StoreError if the directory's disk is not mounted.
@@ -118,4 +135,4 @@ def _rename_unless_taken(part: Path, target: Path) -> None:
 
 def _copy(source: Path, target: Path) -> None:
     with source.open("rb") as origin, files.writing_large(target) as writer:
-        shutil.copyfileobj(origin, writer, 1024 * 1024)
+        shutil.copyfileobj(origin, writer, _PIECE)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import time
 from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import render_for_reader
+from etcd_component.shared.io.output import Refusal, render_for_reader
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -31,11 +32,13 @@ class TargetRecord:
     count: int = 0
     """How many complete backups there are."""
     error: str = ""
-    """Why the last attempt to use the target failed; empty if it succeeded."""
+    """Why the last backup to the target failed; empty if it succeeded."""
     failed: int = 0
-    """When the last attempt to use the target failed; 0 if it succeeded."""
+    """When the last backup to the target failed; 0 if it succeeded."""
     ahead: Sequence[str] = ()
     """The names of the backups that are dated in the future."""
+    failed_node: str = ""
+    """This instance's name if `error` is a fault of its machine or etcd, and not of the target."""
 
 
 @dataclass
@@ -65,10 +68,11 @@ class BackupRecord:
         files.make_directory(path.parent, files.PRIVATE)
         document = asdict(self)
         for target in document["targets"].values():
-            if not target["ahead"]:
-                # Omit the empty field: an installed agent of release 0.4 does not know it, and
-                # would discard the whole record.
-                del target["ahead"]
+            # Omit these fields if they are empty: an installed agent of an older release does not
+            # know them, and would discard the whole record.
+            for name in ("ahead", "failed_node"):
+                if not target[name]:
+                    del target[name]
         files.atomic_write(path, f"{json.dumps(document)}\n", 0o600)
 
     def for_target(self, name: str) -> TargetRecord:
@@ -87,7 +91,29 @@ class BackupRecord:
             ahead=held.ahead,
         )
 
-    def note_failure(self, name: str, error: Exception) -> None:
-        """Remember why an attempt to use a target has failed now."""
-        words = render_for_reader(str(error))
-        self.targets[name] = replace(self.for_target(name), error=words, failed=int(time.time()))
+    def note_failure(self, name: str, reason: str, failed_node: str = "") -> None:
+        """Remember why a backup to a target has failed now. See `TargetRecord.failed_node`."""
+        self.targets[name] = replace(
+            self.for_target(name),
+            error=render_for_reader(reason),
+            failed=int(time.time()),
+            failed_node=failed_node,
+        )
+
+
+def forget_own_failures(path: Path) -> None:
+    """Delete the failures that are no target's from a record, because a restore replaces the data.
+
+    Lost or damaged data gives no snapshot, which says nothing about backups of the restored data.
+    """
+    record = BackupRecord.load(path)
+    own = {name: target for name, target in record.targets.items() if target.failed_node}
+    if not own:
+        return
+    for name, target in own.items():
+        record.targets[name] = replace(target, error="", failed=0, failed_node="")
+    if not any(target.error for target in record.targets.values()):
+        record.failures = 0
+    # The record only informs the status, so a full disk must not stop the restore here.
+    with contextlib.suppress(Refusal, OSError):
+        record.save(path)

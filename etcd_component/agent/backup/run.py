@@ -32,9 +32,9 @@ from etcd_component.etcd_api.members import Member, parse_status
 from etcd_component.shared.backups.backup import is_due, is_first_due, patience
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup
 from etcd_component.shared.backups.manifest import Manifest, render_verification
-from etcd_component.shared.backups.stores import AlreadyThere, StoreError, is_pruned
+from etcd_component.shared.backups.stores import AlreadyThere, LocalError, StoreError, is_pruned
 from etcd_component.shared.backups.storing import Target
-from etcd_component.shared.io import files
+from etcd_component.shared.io import files, local_faults
 from etcd_component.shared.io.output import (
     AskAnother,
     Refusal,
@@ -342,9 +342,7 @@ class BackupJob:
                 backup, manifest = self._take()
                 done = [each for each in targets if self._store(each, backup, manifest)]
         except (Refusal, OSError) as error:
-            self._errors.append(str(error))
-            for target in targets:
-                self._record.note_failure(target.name, error)
+            self._fail_by_itself([target.name for target in targets], error)
             return False
         self._record.seconds = round(time.monotonic() - begun, 3)
         if done:
@@ -454,6 +452,10 @@ class BackupJob:
         """
         try:
             self._require_room(target, manifest.stored_size)
+        except (Refusal, OSError) as error:
+            self._fail(target.name, error)
+            return False
+        try:
             copy = target.add(backup, self._stored, manifest, self._work)
             held = target.listing()
             self._record.note_listing(target.name, held)
@@ -463,17 +465,28 @@ class BackupJob:
         except AlreadyThere as error:
             self._name_taken[target.name] = error
             return False
-        except (StoreError, NotRestorable, Refusal, OSError) as error:
-            # The other targets still get the backup.
+        # After each of these failures, the other targets still get the backup.
+        except StoreError as error:
             self._fail(target.name, error)
+            return False
+        except NotRestorable as error:
+            # The target has returned the very bytes that it got, so the snapshot is at fault.
+            self._fail_by_itself(
+                [target.name], Refusal(f"its snapshot cannot be restored: {error}")
+            )
+            return False
+        except (Refusal, OSError) as error:
+            self._fail_by_itself([target.name], error)
             return False
         if not self._may_prune(target):
             return True
         try:
             target.prune(self._settings.keep)
             self._record.note_listing(target.name, target.listing())
-        except (StoreError, OSError) as error:
+        except StoreError as error:
             self._fail(target.name, error)
+        except OSError as error:
+            self._fail_by_itself([target.name], error)
         return True
 
     def _require_room(self, target: Target, size: int) -> None:
@@ -518,5 +531,18 @@ class BackupJob:
         target.add_verification(backup, text, self._work, is_decrypted=not is_encrypted)
 
     def _fail(self, name: str, error: Exception) -> None:
+        """Record a failure in the use of a target."""
+        if isinstance(error, LocalError):
+            self._fail_by_itself([name], error)
+            return
         self._errors.append(Text("target {name}: {error}", name=name, error=error))
-        self._record.note_failure(name, error)
+        self._record.note_failure(name, str(error))
+
+    def _fail_by_itself(self, names: list[str], error: Exception) -> None:
+        """Record that these targets lack their backup because of this machine or its etcd."""
+        reason = (
+            local_faults.describe(error, self._work) if isinstance(error, OSError) else str(error)
+        )
+        self._errors.append(reason)
+        for name in names:
+            self._record.note_failure(name, reason, self._instance.name)

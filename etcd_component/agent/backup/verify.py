@@ -73,7 +73,7 @@ def require_space(work: Path, size: int) -> None:
 def verify(run: Run, snapshot: Path, revision: int, options: Sequence[str] = ()) -> int:
     """Restore a snapshot, start etcd with it, and return the number of keys.
 
-    Raises NotRestorable, OSError, and Refusal if there is not enough space.
+    Raises NotRestorable, OSError, and Refusal for a fault of this machine, such as a full disk.
 
     It uses a scratch directory below `backup_work`, or a tmpfs if enough memory is free. The
     restored database must be at `revision`, and etcd must serve it within `run.waits.start`
@@ -93,6 +93,7 @@ def verify(run: Run, snapshot: Path, revision: int, options: Sequence[str] = ())
             *("--data-dir", str(data), "--name", _NAME),
             *("--initial-cluster", f"{_NAME}=http://localhost:2380"),
         )
+        done.refuse_local_fault("etcdutl", work)
         if not done.ok:
             raise NotRestorable(f"etcdutl cannot restore it: {complaint(done.err)}")
         chown_to_etcd(work)

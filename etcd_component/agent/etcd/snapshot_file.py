@@ -72,8 +72,12 @@ def receive(
 
 
 def inspect(utility: Path, file: Path) -> SnapshotContents | str:
-    """Return the contents of a snapshot, or the error as text if etcdutl cannot read it."""
+    """Return the contents of a snapshot, or the error as text if etcdutl cannot read it.
+
+    Raises Refusal for a fault of this machine, which says nothing about the snapshot.
+    """
     done = run(str(utility), "snapshot", "status", str(file), "-w", "json")
+    done.refuse_local_fault("etcdutl", file.parent)
     try:
         result = json.loads(done.out) if done.ok else {}
         return SnapshotContents(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import gzip
 import os
 import shutil
 import stat
@@ -18,7 +19,7 @@ from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.member.installation.software import PROGRAMS, reported_version
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import download, host, process
-from etcd_component.shared.io import files
+from etcd_component.shared.io import files, local_faults
 from etcd_component.shared.io.mirror import Address, DownloadFailed, fetch_first_bytes
 from etcd_component.shared.io.output import doing, print_json, refuse, say, warn
 from etcd_component.shared.io.proxy import LOGIN_NAME, Proxy
@@ -294,12 +295,13 @@ def unpack(archive: Path, release: Path) -> None:
                 missing.remove(name)
                 if not missing:
                     return
-    except (tarfile.TarError, zlib.error, EOFError, OSError) as error:
-        host.require_inodes("etcd", VERSIONS, "; nothing was installed")
+    except (tarfile.TarError, zlib.error, EOFError, gzip.BadGzipFile) as error:
         refuse(
             f"the archive cannot be unpacked; nothing was installed ({error}). Its checksum is"
-            f" right, so the file was published broken, or the disk under {VERSIONS} is full"
+            " right, so the file was published broken"
         )
+    except OSError as error:
+        refuse(f"nothing was installed: {local_faults.describe(error, VERSIONS)}")
     refuse(f"the archive has no `{missing[0]}`; it is not an etcd release")
 
 

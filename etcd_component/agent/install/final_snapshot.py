@@ -87,6 +87,18 @@ def require_space(paths: Paths, source: Path) -> None:
         )
 
 
+def _label(paths: Paths, snapshot: Path) -> str:
+    """Return the part of a snapshot's name that shows its revision.
+
+    A snapshot that is damaged or cannot be checked is kept too: it may be all that is left.
+    """
+    with contextlib.suppress(Refusal):
+        contents = snapshot_file.inspect(paths.current / "bin" / "etcdutl", snapshot)
+        if not isinstance(contents, str):
+            return f"r{contents.revision}"
+    return "unverified"
+
+
 def take(paths: Paths, name: str, source: Path) -> str:
     """Save the database of the stopped member `name`, and return a sentence that says where.
 
@@ -99,9 +111,7 @@ def take(paths: Paths, name: str, source: Path) -> str:
     try:
         size = database_file.snapshot_size(source)
         database_file.copy_with_checksum(source, part, size, follow=is_lost(source))
-        contents = snapshot_file.inspect(paths.current / "bin" / "etcdutl", part)
-        # A damaged database is kept too: it may be all that is left.
-        label = "unverified" if isinstance(contents, str) else f"r{contents.revision}"
+        label = _label(paths, part)
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         file = FINAL_SNAPSHOTS / f"{name}-{now}-{label}.db"
         files.move(part, file)

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.restore.source import Snapshot, require_space
+from etcd_component.shared.io import local_faults
 from etcd_component.shared.io.output import doing, refuse
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.restore.kept_data import is_kept_name
@@ -39,6 +40,8 @@ def copy(instance: Instance, name: str, work: Path) -> Snapshot:
         require_space(work, database_file.read(file).size)
         database_file.copy_as_snapshot(file, snapshot)
     except (database_file.Damaged, OSError) as error:
+        if isinstance(error, OSError) and local_faults.is_shortage(error):
+            refuse(f"{name} was not copied: {local_faults.describe(error, work)}")
         refuse(
             f"{file} on {instance.name} cannot be restored: {error}. No changes were made; set"
             " `from` to the copy on another node, or to a backup"

@@ -21,6 +21,7 @@ from etcd_component.agent.restore import former_cluster, kept
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io import local_faults
 from etcd_component.shared.io.output import Refusal, refuse, say, warn
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 from etcd_component.shared.restore import database_file
@@ -129,5 +130,7 @@ def _save(
             database_file.copy_as_snapshot(file, snapshot)
             return backup.SnapshotOrigin(instance.name)
         except (database_file.Damaged, OSError) as error:
+            if local_faults.is_shortage(error):
+                raise
             faults.append(Text("{file}: {error}", file=file, error=error))
     raise Refusal(join("; ", faults))

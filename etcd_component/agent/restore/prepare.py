@@ -65,7 +65,7 @@ _DATABASES = 2
 
 
 def run(run: Run[PrepareOptions]) -> None:
-    """Restore the backup into a scratch directory. After a Refusal, the members run as before."""
+    """Restore the backup into a scratch directory. After a failure, the members run as before."""
     options, paths = run.options, run.paths
     instance = Instance.load(paths)
     number, state = options.number, node_state.read(paths)
@@ -93,7 +93,7 @@ def run(run: Run[PrepareOptions]) -> None:
     try:
         with files.scratch_directory(paths.backup_work) as work:
             _prepare(run, instance, state, work)
-    except Refusal:
+    except (Refusal, OSError):
         # Ignore a failed cleanup, as on a full disk. It must neither hide the original error nor
         # keep the member stopped.
         with contextlib.suppress(OSError, Refusal):
@@ -265,7 +265,7 @@ def _restore(
 ) -> None:
     """Restore the snapshot into a scratch directory on the data's file system.
 
-    Raises NotRestorable.
+    Raises NotRestorable, and Refusal for a fault of this machine.
     """
     doing("restoring the backup beside the data")
     scratch = restore_progress.reserve_scratch(instance, number)
@@ -282,5 +282,6 @@ def _restore(
         *("--initial-cluster-token", token),
         *("--bump-revision", str(bump), "--mark-compacted"),
     )
+    done.refuse_local_fault("etcdutl", instance.real)
     if not done.ok:
         raise NotRestorable(snapshot_file.complaint(done.err))

@@ -14,7 +14,7 @@ from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import process
 from etcd_component.shared.backups.age import is_encrypted
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup
-from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.backups.stores import LocalError, StoreError
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse
@@ -74,14 +74,19 @@ def fetch(cluster: str, wanted: str, secrets: Mapping[str, Any], work: Path) -> 
 
     `secrets` has the `targets`, and the `identities` of age if the backup is encrypted.
     """
-    searched, faults = targets(cluster, wanted, secrets), []
+    searched, faults, local = targets(cluster, wanted, secrets), [], ""
     for target in searched:
         try:
             for backup in target.listing().backups:
                 if str(backup.name) == wanted:
                     return _fetch_from_target(target, backup, secrets, work)
-        except StoreError as error:  # noqa: PERF203
+        except LocalError as error:  # noqa: PERF203
+            # Go on, because another target may not need what this machine lacks.
+            local = str(error)
+        except StoreError as error:
             faults.append(f"{target.name}: {error}")
+    if local:
+        refuse(f"{wanted} was not fetched, and no changes were made: {local}")
     why = f" ({'; '.join(faults)})" if faults else ""
     raise Refusal(
         f"there is no usable copy of {wanted} in {', '.join(map(str, searched))}{why}; no changes"
@@ -127,6 +132,7 @@ def _decrypt(stored: Path, secrets: Mapping[str, Any], work: Path) -> Path:
     done = process.run(
         "age", "-d", "-i", "/dev/stdin", "-o", str(snapshot), str(stored), stdin=keys
     )
+    done.refuse_local_fault("age", work)
     if not done.ok:
         refuse(f"age cannot decrypt {stored.name}: {done.err.strip()}. No changes were made")
     return snapshot

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
+from etcd_component.agent.backup import record as backup_record
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Session
@@ -121,6 +122,7 @@ def switch(run: Run[SwitchOptions]) -> None:
     alarms.disarm(session, instance.name)
     if prepared.uploaded:
         files.remove(Path(prepared.uploaded))
+    backup_record.forget_own_failures(paths.backup_record)
     markers.note_restore_done(paths, number)
     run.result.serves = prepared.source
     say(f"{instance.name}: serves {prepared.source}, revision {prepared.revision}{where}")
@@ -248,6 +250,7 @@ def reset(run: Run[RestoreOptions]) -> None:
     _stop(instance)
     where = _set_aside(run, instance)
     _forget_membership(paths)
+    backup_record.forget_own_failures(paths.backup_record)
     markers.note_restore_done(paths, number)
     say(f"{instance.name}: ready to join the restored cluster{where}")
 

@@ -13,9 +13,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import unquote, urlsplit
 
-from etcd_component.shared.io import mirror
+from etcd_component.shared.io import local_faults, mirror
 from etcd_component.shared.io.mirror import DownloadFailed, PassingDownloadFailure
-from etcd_component.shared.io.output import progress
+from etcd_component.shared.io.output import Refusal, progress, refuse
 from etcd_component.shared.io.proxy import ProxyError
 
 if TYPE_CHECKING:
@@ -36,7 +36,10 @@ _PIECE = 1 << 16
 
 
 def fetch(address: Address, into: Path, waits: Waits) -> str:
-    """Download a file. Returns its SHA-256 in hexadecimal. Raises DownloadFailed."""
+    """Download a file. Returns its SHA-256 in hexadecimal.
+
+    Raises DownloadFailed, and Refusal for a fault of this machine, such as a full disk.
+    """
     pause = waits.download_retry
     end = time.monotonic() + waits.download
     for _ in range(_MORE_ATTEMPTS):
@@ -138,17 +141,20 @@ class _Transfer(threading.Thread):
                 with mirror.open_url(self._address, connect, 2 * self._stall) as response:
                     self._copy(response.read1, response.length or 0)
         except (OSError, http.client.HTTPException, ValueError, ProxyError) as error:
-            passes = mirror.may_pass(error) and not is_file
-            self.error = (PassingDownloadFailure if passes else DownloadFailed)(
-                mirror.reason(error)
-            )
+            cause = getattr(error, "reason", error)  # urllib wraps the errors of a connection.
+            if isinstance(cause, OSError) and local_faults.is_shortage(cause):
+                self.error = _local_error(cause, self._into)
+            elif mirror.may_pass(error) and not is_file:
+                self.error = PassingDownloadFailure(mirror.reason(error))
+            else:
+                self.error = DownloadFailed(mirror.reason(error))
         except Exception as error:  # noqa: BLE001 - the other thread raises it
             self.error = error
 
     def _copy(self, read: Callable[[int], bytes], total: int) -> None:
         self.total = total
         _check_size(self._into, total)
-        with self._into.open("wb", buffering=0) as target:
+        with _create(self._into) as target:
             # The connection may stay open, so read no more than the announced size.
             while not total or self.got < total:
                 piece = read(_PIECE)
@@ -170,9 +176,17 @@ def _check_size(into: Path, total: int) -> None:
         )
     free = shutil.disk_usage(into.parent).free
     if total > free:
-        raise DownloadFailed(
-            f"the file has {total >> 20} MiB, but only {free >> 20} MiB are free in {into.parent}"
+        refuse(
+            f"the download has {total >> 20} MiB, but only {free >> 20} MiB are free in"
+            f" {into.parent}. Free space there and run this again"
         )
+
+
+def _create(into: Path) -> FileIO:
+    try:
+        return into.open("wb", buffering=0)
+    except OSError as error:
+        raise _local_error(error, into) from None
 
 
 def _write(target: FileIO, piece: bytes, into: Path) -> None:
@@ -181,4 +195,9 @@ def _write(target: FileIO, piece: bytes, into: Path) -> None:
         while left:
             left = left[target.write(left) :]
     except OSError as error:
-        raise DownloadFailed(f"{into.parent} cannot be written: {error.strerror}") from None
+        raise _local_error(error, into) from None
+
+
+def _local_error(error: OSError, into: Path) -> Refusal:
+    reason = local_faults.describe(error, into.parent)
+    return Refusal(f"the download has failed because of this machine: {reason}")

@@ -30,7 +30,7 @@ HELP = {
     "backup_size_bytes": "Size of the newest backup in each `target`.",
     "backup_revision": "Revision of the newest backup in each `target`.",
     "backup_count": "Number of backups in each `target`.",
-    "backup_target_up": "1 if the last attempt to use the `target` succeeded.",
+    "backup_target_up": "1 if the last backup to the `target` succeeded.",
     "backup_interval_seconds": "Configured time between two backups.",
     "backup_verify_interval_seconds": "Configured time between two test restores; 0 for none.",
     "backup_failures": "How many backup runs in a row have failed.",

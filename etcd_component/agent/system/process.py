@@ -10,10 +10,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import locking, waits
+from etcd_component.shared.io import local_faults
+from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine import paths
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
+    from pathlib import Path
 
 _GRACE = 5.0
 """Seconds between SIGTERM and SIGKILL if this run is stopped."""
@@ -34,6 +37,16 @@ class Done:
     def ok(self) -> bool:
         """Whether the program succeeded."""
         return self.status == 0
+
+    def refuse_local_fault(self, program: str, directory: Path | None = None) -> None:
+        """Raise Refusal if this machine has made the program fail, and not the program's input.
+
+        `directory` is where the program writes.
+        """
+        if not self.ok and (
+            fault := local_faults.find_in_output(program, self.status, self.err, directory)
+        ):
+            refuse(fault)
 
 
 def run(

@@ -578,10 +578,10 @@ groups:
         for: 30m
         labels: { level: "1", severity: WARN, category: etcd }
         annotations:
-          summary: "{{ $labels.ins }} cannot use the backup target {{ $labels.target }}"
+          summary: "{{ $labels.ins }} cannot back up to the target {{ $labels.target }}"
           description: >-
-            The last attempt to store, compare, verify or prune a backup there failed. `etcd-node status` on the node has the
-            reason.
+            The last attempt to take, store, verify or prune a backup failed. `etcd-node status` on the node says whether the target
+            or the node is at fault.
           runbook_url: docs/alerts.md#etcdbackuptargetdown
 
       # A backup needs four copies of the database for a moment, and leaves 128 MiB for etcd's log.

@@ -18,7 +18,7 @@ from etcd_component.model import Cluster, Instance, Restore
 from etcd_component.model.errors import InvalidInventory, InvalidValue
 from etcd_component.plan.restore import latest_backup
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.remote_agent.calls import Agent
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.render.backup import stack_id, store_arguments
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.io.parallel import for_each
@@ -72,6 +72,8 @@ class _Answer:
     """Why targets cannot be read, by name."""
     failure: str = ""
     """Why the node did not answer."""
+    is_reached: bool = False
+    """Whether the node was reached despite its `failure`, and so is not lost."""
     lead: float = 0
     """The seconds by which the node's clock is ahead of this machine's."""
 
@@ -122,7 +124,8 @@ def _ask(cluster: Cluster, wanted: Restore, voter: Instance, directory: Path) ->
         agent = Agent(client.prepare(voter.node.login, directory / voter.name), cluster.name)
         found = agent.call("restore-source", *options, stdin=stdin).decode(_Catalog)
     except InspectionError as error:
-        return _Answer(voter.name, failure=str(error))
+        is_reached = isinstance(error, CallError) and error.has_started
+        return _Answer(voter.name, failure=str(error), is_reached=is_reached)
     return _Answer(voter.name, found.entries, found.errors, lead=found.now - time.time())
 
 
@@ -167,7 +170,7 @@ def _describe_gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
     """
     gaps: list[str] = [
         f"{answer.instance}: " + answer.failure
-        if isinstance(answer.failure, Failure) and answer.failure.remedy
+        if answer.is_reached or (isinstance(answer.failure, Failure) and answer.failure.remedy)
         else Text(
             "{instance} must answer, or be marked {etcd_lost} if it is gone for good: {failure}",
             instance=answer.instance,

@@ -23,6 +23,7 @@ from etcd_component.shared.backups.stores import (
     ABANDONED,
     AlreadyThere,
     DeleteDenied,
+    LocalError,
     Locked,
     Store,
     StoreError,
@@ -69,7 +70,7 @@ class Target:
             was_there = True
         doing(f"reading the backup back from {self}")
         copy = self._get(backup.snapshot, work / f"{self.name}.copy")
-        if files.sha256_of(copy) != manifest.stored_sha256:
+        if _checksum(copy) != manifest.stored_sha256:
             files.remove(copy)
             if was_there:
                 raise AlreadyThere(
@@ -87,6 +88,8 @@ class Target:
         """Fetch and parse a backup's manifest. Raises StoreError."""
         try:
             return Manifest.parse(files.read_text(self._get(backup.manifest, work / "manifest")))
+        except LocalError:
+            raise
         except (StoreError, ValueError) as error:
             raise StoreError(
                 f"the manifest of {backup.name} in {self} cannot be read: {error}"
@@ -107,9 +110,11 @@ class Target:
         doing(f"fetching {backup.name} from {self}")
         try:
             stored = self._get(backup.snapshot, work / backup.snapshot)
+        except LocalError:
+            raise
         except StoreError as error:
             raise StoreError(f"{backup.name} cannot be fetched from {self}: {error}") from None
-        if files.sha256_of(stored) != manifest.stored_sha256:
+        if _checksum(stored) != manifest.stored_sha256:
             raise StoreError(f"{backup.snapshot} in {self} is not what was stored there")
         return stored
 
@@ -217,6 +222,16 @@ class Target:
             except ValueError as error:
                 return isinstance(error, UnknownSchema)
         return False
+
+
+def _checksum(download: Path) -> str:
+    """Return the SHA-256 of a fetched file. Raises LocalError if this machine cannot read it."""
+    if checksum := files.sha256_of(download):
+        return checksum
+    raise LocalError(
+        f"{download} was fetched, but this machine cannot read it. Check its disk (`dmesg` shows"
+        " the errors) and run this again"
+    )
 
 
 def explain_denied_deletion(error: StoreError) -> str:

@@ -19,6 +19,9 @@ _ADVICE = {
     errno.EROFS: "Mount that file system read-write (`dmesg` shows whether its disk has failed)",
     errno.EDQUOT: "Raise the disk quota there (`repquota -a` shows it)",
     errno.EIO: "Repair or replace that disk (`dmesg` shows its errors)",
+    errno.EFBIG: "Raise the limit on the size of files (`ulimit -f` shows it)",
+    errno.ENOMEM: "Free memory (`free` shows it)",
+    errno.EMFILE: "Raise the limit on open files (`ulimit -n` shows it)",
 }
 
 

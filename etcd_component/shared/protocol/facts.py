@@ -33,7 +33,7 @@ class BackupFacts:
     verified: int
     """The time of the newest backup that has passed a test restore."""
     error: str
-    """Why the last attempt to use the target failed; empty if it succeeded."""
+    """Why the last backup to the target failed; empty if it succeeded."""
     failed: int = 0
     """When the attempt in `error` failed; 0 if release 0.2 made it, which recorded no time."""
     failures: int = 0
@@ -42,6 +42,8 @@ class BackupFacts:
     """The names of the backups that are dated in the future by the node's clock."""
     directory: str = ""
     """The target's path, if it is a directory on a disk of this node."""
+    failed_node: str = ""
+    """The instance's name if `error` is a fault of its machine or etcd, and not of the target."""
 
 
 @dataclass(frozen=True)

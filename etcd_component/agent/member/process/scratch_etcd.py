@@ -13,7 +13,8 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.probes import crash
 from etcd_component.agent.system import locking
 from etcd_component.agent.system.privileges import user
-from etcd_component.shared.io import files
+from etcd_component.shared.io import files, local_faults
+from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.paths import SEARCH_PATH, SNAPSHOTS
 from etcd_component.shared.machine.service import SERVICE_USER
 
@@ -40,10 +41,18 @@ class ScratchEtcd:
     log: Path
 
     def require_running(self) -> None:
-        """Raise NotRestorable if the process has exited."""
-        if self.process.poll() is not None:
-            last_words = crash.read(files.read_text(self.log)).text
-            raise NotRestorable(f"etcd does not start with it: {last_words or 'it logged nothing'}")
+        """Raise NotRestorable if the process has exited, or Refusal if this machine caused that."""
+        status = self.process.poll()
+        if status is None:
+            return
+        last = crash.read(files.read_text(self.log))
+        if fault := local_faults.find_in_output("etcd", status, last.text, self.log.parent):
+            refuse(fault)
+        if last.kind == crash.MACHINE:
+            refuse(
+                f"etcd has failed because of this machine: {last.text}. Fix that and run this again"
+            )
+        raise NotRestorable(f"etcd does not start with it: {last.text or 'it logged nothing'}")
 
 
 def chown_to_etcd(path: Path) -> None:

@@ -7,12 +7,13 @@ version is installed on the node.
 """
 
 import json
+import os
 import shutil
 import subprocess
 import time
 from collections.abc import Mapping
 from pathlib import Path
-from tempfile import TemporaryDirectory, TemporaryFile
+from tempfile import TemporaryDirectory, TemporaryFile, gettempdir
 from typing import Any, BinaryIO
 
 from etcd_component.advice.remedy import UP, Remedy
@@ -30,12 +31,13 @@ from etcd_component.remote_agent import calls, transcript
 from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.render.backup import stack_id, store_arguments
 from etcd_component.shared.backups.backup_names import StoredBackup, listing
-from etcd_component.shared.backups.stores import StoreError, open_off_site
+from etcd_component.shared.backups.stores import LocalError, StoreError, open_off_site
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import format_table
+from etcd_component.shared.io import local_faults
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.errors import InspectionError, WorkstationError
 from etcd_component.text.input_text import UndecodableError, decode
 
 
@@ -155,7 +157,12 @@ def verify(
                 )
                 with progress.show(f"Verifying the newest backup in {name}"):
                     terminal.show(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})")
-            except (StoreError, ReportedError, OSError) as error:
+            except (LocalError, WorkstationError) as error:
+                errors.append(f"{chosen.name}: {error}")
+            except OSError as error:
+                reason = local_faults.describe(error, Path(gettempdir()))
+                errors.append(f"{chosen.name}: this machine cannot verify a backup: {reason}")
+            except (StoreError, ReportedError) as error:
                 advice = access.advice(arguments) if isinstance(error, StoreError) else ""
                 errors.append(
                     Text(
@@ -295,7 +302,7 @@ def _verify_on_a_voter(cluster: Cluster, options: list[str], stdin: BinaryIO) ->
             return Agent.from_instance(voter).call("backup-verify", *options, stdin=stdin).document
         except CallError as error:
             if error.has_started:
-                raise
+                raise ReportedError(f"the test restore failed on {error.named}") from None
             errors.append(error)
     raise ReportedError(_describe_unreachable(cluster, errors))
 
@@ -347,7 +354,9 @@ def _decrypt(
     backup: StoredBackup, stored: Path, target: BinaryIO, identity: Path | None, key: AgeKey | None
 ) -> None:
     if shutil.which("age") is None:
-        raise ReportedError("`age` is missing on this machine; install the package age")
+        raise WorkstationError("`age` is missing on this machine; install the package age")
+    if identity and not os.access(identity.expanduser(), os.R_OK):
+        raise WorkstationError(f"--identity: {identity} is missing or unreadable; correct the path")
     done = children.run(
         ["age", "--decrypt", "--identity", identity.expanduser() if identity else "-", stored],
         input=key.identity if key else None,
@@ -356,5 +365,10 @@ def _decrypt(
         errors="replace",
         check=False,
     )
-    if done.returncode != 0:
-        raise ReportedError(f"age cannot decrypt {backup.name}: {done.stderr.strip()}")
+    if done.returncode == 0:
+        return
+    if fault := local_faults.find_in_output(
+        "age", done.returncode, done.stderr, Path(gettempdir())
+    ):
+        raise WorkstationError(fault)
+    raise ReportedError(f"age cannot decrypt {backup.name}: {done.stderr.strip()}")

@@ -20,6 +20,7 @@ from etcd_component.cli.terminal import say
 from etcd_component.debug_log import children
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.model.errors import ReportedError
+from etcd_component.shared.io import local_faults
 
 _MODULE, _RELEASE = "github.com/VictoriaMetrics/VictoriaMetrics", "v1.112.0"
 """The release that Debian 13 has."""
@@ -52,9 +53,19 @@ def vmui_files() -> str:
             with ignoring(OSError):
                 Path(work, _FOLDER).rename(directory)
     except (OSError, ValueError, HTTPException, zipfile.BadZipFile) as error:
+        if fault := _find_local_fault(error, cache):
+            raise ReportedError(f"cannot save vmui: {fault}") from None
         fix = f"set GOPROXY to a mirror of Go modules, or copy {directory} from another machine"
         raise ReportedError(f"cannot fetch vmui: {error}; {fix}") from None
     return str(directory)
+
+
+def _find_local_fault(error: Exception, cache: Path) -> str:
+    """Return the fault of this machine that an error shows, with its fix; "" for any other."""
+    if not isinstance(error, OSError):
+        return local_faults.find_in_output("go", 1, str(error))
+    is_local = error.errno is not None and (error.filename or local_faults.is_shortage(error))
+    return local_faults.describe(error, cache) if is_local else ""
 
 
 def _download(work: str) -> bytes:

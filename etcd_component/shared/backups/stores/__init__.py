@@ -7,6 +7,8 @@ import importlib
 import os
 from typing import TYPE_CHECKING, Any, BinaryIO, Protocol
 
+from etcd_component.shared.io import local_faults
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
     from pathlib import Path
@@ -18,6 +20,10 @@ ABANDONED = 86400
 
 class StoreError(Exception):
     """A store refuses or cannot be reached. The text is a sentence that says why and what helps."""
+
+
+class LocalError(StoreError):
+    """This machine cannot do its part, such as saving a download. The store is not at fault."""
 
 
 class AlreadyThere(StoreError):
@@ -83,15 +89,16 @@ def is_pruned(target: Mapping[str, Any]) -> bool:
 
 
 @contextlib.contextmanager
-def blame_local_file(path: Path, problem: str = "cannot be written") -> Iterator[None]:
-    """Turn an OSError into a StoreError that names the local `path`.
+def blame_local_file(path: Path) -> Iterator[None]:
+    """Turn an OSError while writing the local file `path` into a LocalError.
 
-    An error of this machine's disk is then not mistaken for a network error.
+    An error of this machine's disk is then not mistaken for one of the store or the network.
     """
     try:
         yield
     except OSError as error:
-        raise StoreError(f"{path} {problem}: {error.strerror or error}") from error
+        reason = local_faults.describe(error, path.parent)
+        raise LocalError(f"a download cannot be written on this machine: {reason}") from error
 
 
 @contextlib.contextmanager
@@ -99,9 +106,14 @@ def open_download(target: Path) -> Iterator[BinaryIO]:
     """Yield a new private file, and remove it if the download fails. Raises StoreError."""
     with blame_local_file(target):
         descriptor = os.open(target, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW, 0o600)
+    stream = os.fdopen(descriptor, "wb")
     try:
-        with os.fdopen(descriptor, "wb") as stream:
-            yield stream
+        yield stream
+        with blame_local_file(target):
+            stream.close()
     except BaseException:
+        # After a failed write, closing fails for the same reason, which would hide the first error.
+        with contextlib.suppress(OSError):
+            stream.close()
         target.unlink(missing_ok=True)
         raise

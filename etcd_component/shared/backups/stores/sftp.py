@@ -16,8 +16,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.shared.backups import stores
-from etcd_component.shared.backups.stores import ABANDONED, AlreadyThere, StoreError
+from etcd_component.shared.backups.stores import ABANDONED, AlreadyThere, LocalError, StoreError
 from etcd_component.shared.backups.stores.sftp_session import Ended, SftpSession
+from etcd_component.shared.io import local_faults
 from etcd_component.shared.machine import scratch
 
 if TYPE_CHECKING:
@@ -99,7 +100,8 @@ class SftpStore:
         with stores.open_download(target):
             if name not in self._list_all():
                 raise StoreError(f"there is no {name} in {self.where}")
-            self._run(f"cd {_quote(self.directory)}", f"get -f {name} {_quote(str(target))}")
+            fetch = f"get -f {name} {_quote(str(target))}"
+            self._run(f"cd {_quote(self.directory)}", fetch, local=target)
 
     def remove(self, name: str) -> None:
         """Delete a file if it exists."""
@@ -133,19 +135,23 @@ class SftpStore:
     def _exists_error(self, name: str) -> AlreadyThere:
         return AlreadyThere(f"{name} exists already in {self.where}")
 
-    def _run(self, *commands: str) -> list[str]:
+    def _run(self, *commands: str, local: Path | None = None) -> list[str]:
         """Run commands, logging in if needed, and return the client's output lines.
 
-        The client exits at the first command that fails. Raises StoreError.
+        The client exits at the first command that fails. `local` is the file that the commands
+        write on this machine. Raises StoreError.
         """
         try:
             if not self._session.is_open:
                 self._log_in()
             return self._session.run(commands)
         except Ended as ended:
+            if local and (fault := _find_local_fault(str(ended), local)):
+                raise LocalError(fault) from None
             raise self._explain_failure(str(ended)) from None
         except OSError as error:
-            raise StoreError(f"`sftp` cannot be started: {error}") from None
+            reason = local_faults.describe(error)
+            raise LocalError(f"`sftp` cannot be started on this machine: {reason}") from None
 
     def _log_in(self) -> None:
         """Open the session. Raises Ended, StoreError, OSError.
@@ -153,7 +159,7 @@ class SftpStore:
         The private key is in a file only until the login has finished.
         """
         if shutil.which("sftp") is None:
-            raise StoreError(
+            raise LocalError(
                 "`sftp` is missing on this machine: install openssh-client (Debian, Ubuntu) or"
                 " openssh-clients (Red Hat)"
             )
@@ -181,6 +187,12 @@ class SftpStore:
         last = lines[-1].strip() if lines else "the connection was closed"
         hint = ". Its disk may be full" if last.endswith("Failure") else ""
         return StoreError(f"SFTP to {login} failed: {last}{hint}")
+
+
+def _find_local_fault(output: str, file: Path) -> str:
+    """Return why the client could not write a local file; "" if it has failed otherwise."""
+    lines = (line for line in output.splitlines() if str(file) in line)
+    return local_faults.find_in_output("`sftp`", 1, "\n".join(lines), file.parent)
 
 
 def _write(path: Path, text: str) -> None:

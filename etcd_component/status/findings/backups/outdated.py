@@ -128,7 +128,8 @@ def target_findings(
             where = "" if backup.failed_node else f" to target {backup.target}"
             message = f"the last {attempts}{where} failed" + _reason(backup, " ")
             remedy = Remedy(
-                "{look}fix that, then run {again} on a node",
+                "{look}fix that, then run {again} on {node}",
+                node=backup.failed_node or "a node",
                 look=look and look + "; ",
                 again=Command(f"etcd-node backup --cluster {cluster}", backup.failed_node or voter),
             )

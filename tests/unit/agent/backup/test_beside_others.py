@@ -80,6 +80,6 @@ def test_a_backup_that_outlasts_its_node_leaves_no_record(member, monkeypatch):
         put(*arguments)
 
     monkeypatch.setattr(member.stores["one"], "put", uninstall_first)
-    with pytest.raises(Refusal, match="target one"):
+    with pytest.raises(Refusal, match="No such file"):
         member.run(scheduled=False)
     assert not paths.snapshots.exists()

@@ -217,7 +217,9 @@ def test_failed_verification_is_reported_until_another_backup_passes(member: Mem
     assert not member.stores["one"].listing.backups[0].is_verified
     member.now += 300
     member.run()
-    assert (member.record.failures, member.record.targets["one"].error) == (1, "it is corrupt")
+    failed = member.record.targets["one"]
+    assert (member.record.failures, failed.failed_node) == (1, "etcd-1")
+    assert failed.error == "its snapshot cannot be restored: it is corrupt"
     member.fault = ""
     member.now += HOUR
     member.run()
@@ -520,11 +522,11 @@ def test_a_damaged_snapshot_is_not_stored(member, monkeypatch, step, outcome, me
 def test_what_a_failed_encryption_leaves_is_not_stored(member, monkeypatch):
     def age(*_):
         (member.machine.paths.backup_work / "snapshot.db.age").write_text("half of it")
-        return process.Done(1, "", "no space left")
+        return process.Done(1, "", "bad recipient")
 
     member.configure(recipients=["age1own"])
     monkeypatch.setattr(process, "run", age)
-    with pytest.raises(Refusal, match="age cannot encrypt the backup: no space left"):
+    with pytest.raises(Refusal, match="age cannot encrypt the backup: bad recipient"):
         member.run()
     assert member.stores["one"].contents == {}
 
@@ -747,3 +749,21 @@ def test_a_requested_backup_that_exists_once_is_warned_of(member, local, tmp_pat
     member.stores["far"] = MemoryStore()
     member.configure(targets={**targets, "far": {"kind": "far"}}, voters=1)
     assert not warns(lambda: before_change(member))
+
+
+def test_only_the_failure_of_a_target_is_blamed_on_it(member):
+    def fill_disk(*_):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    member.stores["one"].get = fill_disk
+    member.stores["two"].error = "the bucket is gone"
+    with pytest.raises(Refusal, match=r"^etcd-1: No space left on device \(.*\)\. Free space"):
+        member.run(scheduled=False)
+    assert [each.failed_node for each in report.facts(member.machine.paths)] == ["etcd-1", ""]
+
+
+def test_a_full_disk_is_not_called_a_failed_encryption(member, monkeypatch):
+    member.configure(recipients=["age1own"])
+    monkeypatch.setattr(process, "run", lambda *_: process.Done(1, "", "no space left on device"))
+    with pytest.raises(Refusal, match=r"age has failed because of this machine.*Free space"):
+        member.run()

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.backup import verify
+from etcd_component.agent.probes import crash
 from etcd_component.agent.system import host
 from etcd_component.shared.machine import paths
 from tests.unit.agent.fake_programs import programs
@@ -105,3 +106,12 @@ def test_a_verification_in_memory_needs_no_space_on_the_disk(joined, upload, mon
     joined.mount(paths.RUN, "tmpfs")
     joined.changes_nothing(VERIFY)
     assert "verified" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("logged", ["no space left on device", "open db: permission denied"])
+def test_no_snapshot_is_blamed_if_the_machine_ends_etcd(
+    joined, programs, upload, monkeypatch, logged
+):
+    programs.crashes_at_start = 1
+    monkeypatch.setattr(crash, "read", lambda _: crash.Crash(logged))
+    joined.refuses(VERIFY, "^etcd has failed because of this machine")

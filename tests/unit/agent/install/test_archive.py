@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import gzip
 import hashlib
 import os
@@ -15,8 +16,7 @@ import pytest
 from etcd_component.agent.install import archive, binary
 from etcd_component.agent.member.installation import software
 from etcd_component.agent.runtime.options import BinaryOptions
-from etcd_component.agent.system import host
-from etcd_component.shared.io import files
+from etcd_component.shared.io import files, write_errors
 from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_cluster import PID
 from tests.unit.agent.install.archives import Entry, entry, pack
@@ -92,11 +92,15 @@ def test_damaged_archive_is_refused(tmp_path: Path, damage: str) -> None:
     path.write_bytes(damaged[damage])
     with pytest.raises(Refusal, match="the archive cannot be unpacked; nothing was installed"):
         archive.unpack(path, tmp_path / "out")
-    shutil.rmtree(tmp_path / "out/bin")
-    with (
-        mock.patch.object(host, "has_inodes", return_value=False),
-        pytest.raises(Refusal, match="out of inodes"),
-    ):
+
+
+@pytest.mark.parametrize(("has_inodes", "fix"), [(True, "Free space"), (False, "out of inodes")])
+def test_no_archive_is_blamed_for_a_full_disk(tmp_path, monkeypatch, has_inodes, fix):
+    path = pack(tmp_path / "a.tar.gz", entry("etcd", b"x"))
+    full = OSError(errno.ENOSPC, "No space left on device")
+    monkeypatch.setattr(shutil, "copyfileobj", mock.Mock(side_effect=full))
+    monkeypatch.setattr(write_errors, "lacks_inodes", lambda _: not has_inodes)
+    with pytest.raises(Refusal, match=f"^nothing was installed: No space.*{fix}"):
         archive.unpack(path, tmp_path / "out")
 
 

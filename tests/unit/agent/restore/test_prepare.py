@@ -1,8 +1,9 @@
 """What a node checks before it restores, and at which revision it begins."""
 
+import errno
 import json
 from types import SimpleNamespace
-from unittest.mock import MagicMock
+from unittest.mock import MagicMock, Mock
 
 import pytest
 
@@ -18,6 +19,7 @@ from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.io import output
 from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.restore import database_file
 from etcd_component.shared.restore.restoring import find_quota_problem, first_revision
 from tests.unit.agent.fake_cluster import PEERS
 from tests.unit.agent.fake_machine import machine
@@ -272,3 +274,48 @@ def test_a_refused_snapshot_starts_no_member_that_was_stopped(node, etcd):
     etcd.running.clear()
     (node.home / "upload").write_text("damaged")
     node.refuses(FROM_FILE, "uploads it again", SECRETS)
+
+
+FULL = OSError(errno.ENOSPC, "No space left on device")
+
+
+@pytest.mark.parametrize("step", ["snapshot status", "verification", "--bump-revision"])
+@pytest.mark.parametrize(
+    ("status", "error", "fix"),
+    [
+        (1, "Error: write db: no space left on device", "Free space"),
+        (1, "Error: mkdir member: read-only file system", "Mount that file system"),
+        (2, "fatal error: runtime: out of memory", "Free memory"),
+        (-9, "", "Free memory"),
+        (127, "etcdutl: not found", "Install it"),
+    ],
+)
+def test_no_backup_is_blamed_for_a_fault_of_the_machine(node, step, status, error, fix):
+    node.answer(step, status=status, error=error)
+    node.refuses(FROM_FILE, f"^etcdutl .*this machine.*{fix}", SECRETS)
+
+
+@pytest.mark.parametrize(
+    ("step", "error"),
+    [
+        ("age -d", "age: error: write snapshot.db: no space left on device"),
+        ("apt-get", "E: You don't have enough free space in /var/cache/apt/archives/."),
+    ],
+)
+def test_neither_key_nor_repository_is_blamed_for_a_full_disk(node, step, error):
+    (node.home / "upload").write_bytes(ENCRYPTED)
+    node.answer(step, status=1, error=error)
+    node.refuses(FROM_FILE, "age has failed because of this machine.*Free space", SECRETS)
+
+
+def test_kept_data_is_not_blamed_for_a_full_disk(node, monkeypatch):
+    monkeypatch.setattr(database_file, "copy_as_snapshot", Mock(side_effect=FULL))
+    node.refuses(f"{PREPARE} --source {KEPT}", "was not copied: No space.*Free space", SECRETS)
+
+
+def test_a_survivor_whose_copy_fills_the_disk_is_started_again(node, etcd, monkeypatch):
+    etcd.leader = 0
+    monkeypatch.setattr("shutil.copyfile", Mock(side_effect=FULL))
+    with pytest.raises(OSError, match="No space"):
+        node.run(f"{PREPARE} --source own", SECRETS)
+    assert etcd.changes == ["stop", "start"]

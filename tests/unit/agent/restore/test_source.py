@@ -21,6 +21,7 @@ from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.backups.backup_names import BackupName, StoredBackup, stack_of
 from etcd_component.shared.backups.manifest import Manifest, render_verification
 from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.restore.sources import Entry, explain_unreadable
 from tests.unit.agent.fake_machine import Machine, machine
@@ -260,3 +261,10 @@ def test_only_the_backup_with_that_name_is_fetched(stores, tmp_path):
     for taken in (NOW - HOUR, NOW, NOW + HOUR):
         add(stores["near"], taken)
     assert fetch(NAME, tmp_path).file.read_text() == f"taken at {NOW}"
+
+
+def test_no_backup_is_blamed_if_its_download_cannot_be_read(stores, tmp_path, monkeypatch):
+    add(stores["near"], NOW)
+    monkeypatch.setattr(files, "sha256_of", lambda _: "")
+    with pytest.raises(Refusal, match=r"no changes were made: .*this machine cannot read it"):
+        fetch(NAME, tmp_path)

@@ -9,6 +9,7 @@ from unittest.mock import MagicMock
 
 import pytest
 
+from etcd_component.agent.backup.record import BackupRecord
 from etcd_component.agent.decide.current_scopes import MemberReading
 from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.member.process.scratch_etcd import NotRestorable
@@ -234,3 +235,18 @@ def test_without_patroni_nothing_is_edited(joined, edits):
     write_current(joined, {"/app/config": '{"ttl": 5}'})
     joined.run(SWITCH)
     assert not edits.called
+
+
+@pytest.mark.parametrize("line", [SWITCH, "restore-reset --number 1"])
+@pytest.mark.parametrize("target_error", ["", "the bucket is gone"])
+def test_a_restore_forgets_that_the_former_data_gave_no_backup(
+    joined, etcd, database, line, target_error
+):
+    record = BackupRecord(failures=2)
+    record.note_failure("one", "the database is truncated", "etcd-1")
+    record.note_failure("two", target_error)
+    record.save(joined.paths.backup_record)
+    joined.run(line)
+    record = BackupRecord.load(joined.paths.backup_record)
+    assert [target.error for target in record.targets.values()] == ["", target_error]
+    assert record.failures == (2 if target_error else 0)

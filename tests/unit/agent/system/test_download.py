@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import errno
 import hashlib
 import shutil
 import ssl
@@ -29,6 +30,7 @@ from etcd_component.agent.system.download import FLOOR, DownloadWatch, fetch
 from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.io import mirror
 from etcd_component.shared.io.mirror import Address, DownloadFailed
+from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.io.proxy import Proxy, ProxyError
 from tests.support.running.waiting import NEVER
 
@@ -414,7 +416,7 @@ def test_download_is_refused_without_enough_disk_space(
 ) -> None:
     free = type("Usage", (), {"free": len(CONTENT) - 1})
     monkeypatch.setattr(shutil, "disk_usage", lambda path: free)
-    with pytest.raises(DownloadFailed, match="the file has 1 MiB, but only 0 MiB are free in"):
+    with pytest.raises(Refusal, match="the download has 1 MiB, but only 0 MiB are free in"):
         get()
     assert len(server.requests) == 1
 
@@ -527,7 +529,7 @@ def test_no_pause_begins_that_would_end_after_the_time_limit(server, get, monkey
 def test_full_disk_fails_the_download(tmp_path):
     with (
         open("/dev/full", "wb", buffering=0) as full,  # noqa: PTH123
-        pytest.raises(DownloadFailed, match="cannot be written: No space left"),
+        pytest.raises(Refusal, match="because of this machine: No space left"),
     ):
         download._write(full, b"piece", tmp_path / "archive")
 
@@ -583,4 +585,18 @@ def test_file_without_an_announced_size_may_not_exceed_the_limit(server, get, mo
     monkeypatch.setattr(download, "LARGEST", 10)
     server.answer = lambda answer: (answer.head(), answer.send(bytes(11)))
     with pytest.raises(DownloadFailed, match="the file exceeds"):
+        get()
+
+
+def test_no_mirror_is_blamed_if_the_file_cannot_be_created(tmp_path):
+    (tmp_path / "source").write_bytes(CONTENT)
+    (tmp_path / "taken").mkdir()
+    with pytest.raises(Refusal, match="because of this machine: Is a directory"):
+        fetch(mirror.Address.parse((tmp_path / "source").as_uri()), tmp_path / "taken", Waits())
+
+
+def test_no_mirror_is_blamed_if_no_socket_can_be_opened(get, monkeypatch):
+    error = urllib.error.URLError(OSError(errno.EMFILE, "Too many open files"))
+    monkeypatch.setattr(mirror, "open_url", Mock(side_effect=error))
+    with pytest.raises(Refusal, match=r"because of this machine.*ulimit -n"):
         get()

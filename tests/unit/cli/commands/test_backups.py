@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import errno
 import hashlib
 import io
 import json
@@ -216,6 +217,9 @@ def test_an_encrypted_backup_is_decrypted_on_this_machine(
     targets.add(encrypted=True, content=b"encrypted")
     with pytest.raises(ReportedError, match="--identity FILE"):
         backups.verify("prod", None, None)
+    with pytest.raises(ReportedError, match=r"^etcd: --identity: .* is missing"):
+        backups.verify("prod", None, tmp_path / "identity")
+    (tmp_path / "identity").touch()
     age = tmp_path / "age"
     age.write_text(f"#!/bin/sh\ngrep -q encrypted \"$4\" && printf '{SNAPSHOT.decode()}'\n")
     age.chmod(0o755)
@@ -309,3 +313,20 @@ def test_a_refused_password_for_sudo_is_shown_once(monkeypatch, command):
     answer_calls(monkeypatch, run)
     text = printed(command, status=1)
     assert (text.count("it was refused"), "check the machines" in text) == (1, False)
+
+
+def test_a_full_disk_here_is_blamed_on_neither_key_nor_target(targets, monkeypatch, tmp_path):
+    def fill_disk(*_):
+        raise OSError(errno.ENOSPC, "No space left on device")
+
+    targets.add(encrypted=True)
+    targets.backup = dataclasses.replace(targets.backup, key=KEY)
+    age = tmp_path / "age"
+    age.write_text("#!/bin/sh\necho 'write /dev/stdout: no space left on device' >&2; exit 1\n")
+    age.chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
+    with pytest.raises(ReportedError, match=r"^etcd: age has failed because of this.*Free space"):
+        backups.verify("prod", None, None)
+    targets.store.get = fill_disk
+    with pytest.raises(ReportedError, match=r"^etcd: this machine cannot verify.*Free space"):
+        backups.verify("prod", None, None)

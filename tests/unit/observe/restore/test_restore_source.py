@@ -11,6 +11,7 @@ from etcd_component.model import AgeKey, Backup, BackupTarget, Restore
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.restore.restore_source import FoundBackup, locate
 from etcd_component.preview.changes.restore import describe_replacement
+from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.shared.backups.backup_names import BackupName, stack_of
 from etcd_component.shared.restore.sources import Entry
 from etcd_component.ssh import client
@@ -211,3 +212,13 @@ def test_only_kept_data_is_described_by_its_revision_which_its_name_lacks():
     of_backup, of_kept = (str(FoundBackup("etcd-1", each, NOW)) for each in entries)
     assert of_backup.endswith("found by etcd-1: 9 s old")
     assert "found by etcd-1: revision 50 of 2026-12-18" in of_kept
+
+
+def test_a_node_whose_search_fails_is_not_called_lost(find, monkeypatch):
+    def fail(agent, *_, **__):
+        raise CallError(agent, "No space left on device", 1)
+
+    monkeypatch.setattr(Agent, "call", fail)
+    with pytest.raises(InvalidInventory, match="etcd-1: No space left") as refused:
+        find()
+    assert "etcd_lost" not in str(refused.value)

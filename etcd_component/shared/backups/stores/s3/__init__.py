@@ -76,7 +76,7 @@ class S3Store:
         try:
             self._upload(request, source)
         except OSError as error:
-            raise StoreError(f"{source} cannot be read: {error.strerror}") from error
+            raise stores.LocalError(f"{source} cannot be read: {error.strerror}") from error
         except Rejected as error:
             if error.answer.status not in {http.client.NOT_FOUND, http.client.PRECONDITION_FAILED}:
                 raise

@@ -76,7 +76,7 @@ def test_a_fault_of_a_node_is_reported_once_and_blames_no_target():
     failed = dataclasses.replace(FRESH, error="full", failed=NOW, failures=2, failed_node="etcd-2")
     both = node(failed, dataclasses.replace(failed, target="nas"))
     (finding,) = target_findings(newest_backups([node(FRESH), both], NOW), NOW, "etcd", "etcd-1")
-    assert finding.message == "the last 2 backups failed on etcd-2: full"
+    assert finding.message.startswith("the last 2 backups failed on etcd-2: full; fix that")
     fix, again = finding.steps
     assert (fix.words, again.instance) == ("correct this error of etcd-2: full", "etcd-2")
     (old,) = target_findings([dataclasses.replace(failed, taken=0)], NOW, "etcd")
