@@ -22,7 +22,7 @@ from etcd_component.agent.system import locking, process
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError, is_transient
 from etcd_component.shared.diagnosis.symptom import CauseScope, SymptomRefusal
-from etcd_component.shared.io import output, write_errors
+from etcd_component.shared.io import local_faults, output
 from etcd_component.shared.io.output import Refusal, complain, refuse
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.machine.paths import Paths
@@ -114,7 +114,7 @@ class Program(NamedTuple):
     explain: str = ""
     """The function that diagnoses why a step failed, in the format of `Subcommand.module`."""
     around: Callable[[Run[Any]], contextlib.AbstractContextManager[Any]] = contextlib.nullcontext
-    """The context in which the function of an authorized command runs."""
+    """The context in which a command is authorized, and in which its function runs."""
 
 
 @dataclass(frozen=True)
@@ -200,12 +200,13 @@ def main(program: Program, argv: Sequence[str]) -> int:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return 1
     except OSError as error:
-        path = Path(str(error.filename)) if error.filename else None
-        advice = write_errors.advice(path, error.errno)
-        where = f" ({error.filename})" if error.filename else ""
-        text = f"failed while {output.current_activity()}: {error.strerror or error}{where}"
-        return _fail(program, f"{text}. {advice} and run this again")
+        return _fail(program, describe_os_error(error))
     return 0
+
+
+def describe_os_error(error: OSError) -> str:
+    """Return the message of a run that an error of this machine has ended."""
+    return f"failed while {output.current_activity()}: {local_faults.describe(error)}"
 
 
 def _parse_command_line(program: Program, argv: Sequence[str]) -> Run[Options]:
@@ -239,9 +240,10 @@ def _execute(run: Run[Options]) -> None:
             lock = name.format(cluster=getattr(run.options, "cluster", ""))
             locking.hold(run.program.directory, lock, run.program.name, run.waits.lock)
         _set_limit(run)
-    verdict: Verdict = authorize(run) if authorize else Proceed()
-    if isinstance(verdict, RefuseVerdict):
-        refuse(verdict.reason)
+    with run.program.around(run):
+        verdict: Verdict = authorize(run) if authorize else Proceed()
+        if isinstance(verdict, RefuseVerdict):
+            refuse(verdict.reason)
     if isinstance(verdict, LeaveAlone):
         output.say(verdict.reason)
     else:

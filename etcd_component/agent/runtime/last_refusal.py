@@ -11,7 +11,7 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.runtime import claim_file
-from etcd_component.agent.runtime.options import RemovableOptions
+from etcd_component.agent.runtime.frame import describe_os_error
 from etcd_component.shared.diagnosis.symptom import SymptomRefusal
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, render_for_reader
@@ -37,12 +37,9 @@ def reason(paths: Paths) -> str:
 
 @contextlib.contextmanager
 def recording(run: Run) -> Iterator[None]:
-    """Record the refusal of a step of an update, after deleting an outdated one."""
-    removes = isinstance(run.options, RemovableOptions) and run.options.remove
-    is_step = run.has_result and run.command.limit and not removes
-    # Record only the steps of an update, and only on a machine that belongs to this stack. No file
-    # may be written on any other machine.
-    if not (is_step and claim_file.read_holder(run.paths).owner == run.options.owner):
+    """Record why a step of an update or a destroy fails, after deleting an outdated reason."""
+    is_step = run.command.limit and (run.has_result or run.command.removes)
+    if not (is_step and _is_own_machine(run)):
         yield
         return
     file = run.paths.last_refusal
@@ -55,7 +52,23 @@ def recording(run: Run) -> Iterator[None]:
     except SymptomRefusal:
         raise  # Not recorded: the status checks the cluster's health itself.
     except Refusal as refusal:
-        text = " ".join(render_for_reader(str(refusal)).split())[:_MAX_LENGTH]
-        with contextlib.suppress(Refusal):
-            files.atomic_write(file, f"{run.word}\n{text}", 0o600)
+        _save(run, str(refusal))
         raise
+    except ConnectionError:
+        raise  # Not recorded: a step that has lost its connection was only interrupted.
+    except OSError as error:
+        _save(run, describe_os_error(error))
+        raise
+
+
+def _is_own_machine(run: Run) -> bool:
+    """Return whether the machine belongs to the run's stack. No other machine may get a file."""
+    return bool(run.options.owner) and claim_file.read_holder(run.paths).owner == run.options.owner
+
+
+def _save(run: Run, message: str) -> None:
+    # Check the owner again, because an uninstall may have released the machine before it failed.
+    if _is_own_machine(run):
+        text = " ".join(render_for_reader(message).split())[:_MAX_LENGTH]
+        with contextlib.suppress(Refusal):
+            files.atomic_write(run.paths.last_refusal, f"{run.word}\n{text}", 0o600)

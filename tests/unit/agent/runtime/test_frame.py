@@ -1,17 +1,20 @@
 """What comes between the start of the program and the function of a command."""
 
+import errno
 import os
 from unittest.mock import Mock
 
 import pytest
 
 from etcd_component.agent.commands import NODE
+from etcd_component.agent.install import removal
 from etcd_component.agent.probes import survey
 from etcd_component.agent.report import serve_metrics
 from etcd_component.agent.runtime import frame, last_refusal
 from etcd_component.agent.system import waits
 from etcd_component.shared.diagnosis.symptom import SymptomRefusal
 from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.operations.verdict import RefuseVerdict
 from tests.unit.agent.command_lines import ROLLOUT, events, start
 
 __all__ = ["events", "start"]
@@ -118,7 +121,8 @@ def test_another_stack_neither_records_nor_drops_a_refusal(step):
 def test_only_a_refused_step_of_a_claimed_machine_is_recorded(step, machine):
     assert step(ROLLOUT, SymptomRefusal("etcd-2 is down")) == ""
     assert step("etcd-node preflight", Refusal("no")) == ""
-    assert step("etcd-node exporter --owner ours --remove", Refusal("no")) == ""
+    assert step("etcd-node drop-user", Refusal("no")) == ""
+    assert step(ROLLOUT, ConnectionResetError()) == ""
     assert step("etcd-node space --owner ours", Refusal("no")) == ""
     machine.paths.claim.unlink()
     assert step("etcd-node claim --owner ours", Refusal("no")) == ""
@@ -147,3 +151,27 @@ def test_no_cause_is_sought_before_the_options_are_read(start, symptom, events, 
     monkeypatch.setattr(frame, "parse", Mock(side_effect=symptom))
     assert start(ROLLOUT) == (1, f"etcd-node: {symptom}\n")
     assert events == []
+
+
+@pytest.mark.parametrize("words", ["leave", "removal-check", "drop-user", "exporter --remove"])
+def test_a_refused_removal_is_recorded(step, words):
+    assert step(f"etcd-node {words} --owner ours", Refusal("no")) == "no"
+    assert step(f"etcd-node {words} --owner ours") == ""
+
+
+def test_the_refusal_of_a_guard_is_recorded(step, monkeypatch):
+    monkeypatch.setattr(removal, "authorize", lambda _: RefuseVerdict("it is protected"))
+    assert step("etcd-node leave --owner ours", Refusal("not reached")) == "it is protected"
+
+
+def test_a_step_that_a_full_disk_has_ended_is_recorded(step):
+    full = OSError(errno.ENOSPC, "No space left on device", "/data/x")
+    assert "No space left on device (/data/x). Free space" in step(ROLLOUT, full)
+
+
+def test_a_machine_that_a_failed_uninstall_has_released_gets_no_file(step, machine):
+    def release_and_fail(_):
+        machine.paths.claim.unlink()
+        raise Refusal("no")
+
+    assert step("etcd-node uninstall --owner ours", release_and_fail) == ""

@@ -305,3 +305,10 @@ def test_a_machine_that_is_off_is_named_before_the_cluster_is_formed(well):
     report = analyze(Observation(unformed, {}, ClusterStatus(), {"etcd-3": "timed out"}, 0))
     assert [each.key for each in report.findings] == ["not-inspected", "not-formed"]
     assert report.findings[0].steps[0].action is Action.START_MACHINE
+
+
+def test_a_refusal_comes_before_the_same_destroy(well):
+    seen = replace(during(well, Operation.DESTROY), refusals={"etcd-1": "no"})
+    check, then = analyze(seen).findings[0].alternative.steps
+    assert 'the destroy fail on etcd-1, unless you have already: "no"' in check.words
+    assert then.line == "etcd-cluster destroy"
