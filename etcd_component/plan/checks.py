@@ -110,8 +110,11 @@ class CheckStage(Enum):
     """
     SUDO = auto()
     """It is known whether the update is a recovery, and no step has sent a secret yet."""
-    STATE_ROOM = auto()
-    """The disk of a local state was measured. Only now is it known whether the update recovers."""
+    STATE = auto()
+    """The disk of a local state was measured, and it is known whether the update is a recovery.
+
+    This stage also runs in a review that contacts no machines.
+    """
     CORRECTED_LOGINS = auto()
     """An update has rewritten the faulty logins that STORED_LOGINS found.
 
@@ -147,7 +150,6 @@ OF_MACHINES: Final = frozenset(
         CheckStage.CONNECTIONS,
         CheckStage.STORED_LOGINS,
         CheckStage.SUDO,
-        CheckStage.STATE_ROOM,
         CheckStage.CORRECTED_LOGINS,
     }
 )
@@ -156,7 +158,9 @@ OF_MACHINES: Final = frozenset(
 A review that contacts no machines skips these stages.
 """
 PREFLIGHT: Final = tuple(
-    stage for stage in BEFORE_CORRECTION if stage not in {*OF_MACHINES, CheckStage.OBSERVED}
+    stage
+    for stage in BEFORE_CORRECTION
+    if stage not in {*OF_MACHINES, CheckStage.OBSERVED, CheckStage.STATE}
 )
 """`etcd-cluster preflight` runs these stages, and then the agent's checks on each machine."""
 
@@ -225,16 +229,13 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(lost_voters.refuse_removal_without_quorum),
     ],
     CheckStage.STORED_LOGINS: [
-        outdated_stack_file.refusals,
         personal_keys.refuse_unnamed,
         rule.refusals,
     ],
     CheckStage.SUDO: [sudo_logs.check],
-    CheckStage.STATE_ROOM: [state_room.refuse_without_room],
+    CheckStage.STATE: [outdated_stack_file.refusals, state_room.refuse_without_room],
     CheckStage.CORRECTED_LOGINS: [rule.refusals, deletions.refuse_losing_sound_data],
     CheckStage.ADVICE: [
-        # A preview that contacts no machines has skipped this refusal.
-        outdated_stack_file.refusals,
         outdated_stack_file.warnings,
         _each_cluster(adopted_settings.warn_if_auth_is_off),
         _each_cluster(adopted_settings.warn_of_expiring_certificates),

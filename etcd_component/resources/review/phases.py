@@ -173,7 +173,7 @@ class UpdateReview:
                 return observation.find_other_etcd(plan)
             case CheckStage.STORED_LOGINS:
                 return observation.try_patroni_logins(plan)
-            case CheckStage.STATE_ROOM:
+            case CheckStage.STATE:
                 return state_disk.find_shortage(plan, self._run)
         return plan
 

@@ -104,7 +104,7 @@ class Reporter:
                 raise RefusedReplacement.from_plan(plan)
             case CheckStage.UNDO_DESTROY | CheckStage.DROPPED:
                 raise display.run_error(lines)
-            case CheckStage.STATE_ROOM | CheckStage.CONNECTIONS:
+            case CheckStage.STATE | CheckStage.CONNECTIONS:
                 raise display.run_error(lines + "\nNo changes were made")
             case CheckStage.CORRECTED_LOGINS:
                 raise display.run_error(lines + "\nNo member was changed")

@@ -49,7 +49,7 @@ OBSERVED_BEFORE = {
     CheckStage.CONNECTIONS: {"silent_ports", "uploads"},
     CheckStage.OBSERVED: {"to_adopt", "not_restored", "other_etcd"},
     CheckStage.STORED_LOGINS: {"logins", "restart_pending"},
-    CheckStage.STATE_ROOM: {"state_shortage"},
+    CheckStage.STATE: {"state_shortage"},
     CheckStage.CORRECTED_LOGINS: {"damaged_data", "sound_data"},
     CheckStage.LOGINS: {"refused_logins", "unanswered_logins"},
 }
@@ -263,7 +263,7 @@ def test_the_machines_are_asked_just_before_the_stage_that_judges_them(monkeypat
         CheckStage.CONNECTIONS: "try_connections",
         CheckStage.OBSERVED: "find_other_etcd",
         CheckStage.STORED_LOGINS: "try_patroni_logins",
-        CheckStage.STATE_ROOM: "find_shortage",
+        CheckStage.STATE: "find_shortage",
         CheckStage.CORRECTED_LOGINS: "correct_logins",
     }
     assert done[-3:] == ["correct_logins", CheckStage.CORRECTED_LOGINS, CheckStage.ADVICE]

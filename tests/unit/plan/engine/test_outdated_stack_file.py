@@ -3,7 +3,7 @@
 import pytest
 
 from etcd_component.model import Restore
-from etcd_component.plan.checks import CheckStage, run_stages
+from etcd_component.plan.checks import OF_MACHINES, CheckStage, run_stages
 from etcd_component.state import backend, reading
 from etcd_component.state.records.secrets_provider import SecretsProvider
 from tests.unit.helpers.codes import Code
@@ -17,16 +17,18 @@ PASSPHRASE = SecretsProvider(is_passphrase=True)
 KEY_SERVICE = SecretsProvider(is_passphrase=False, encrypted_key="bmV3")
 
 
-def checked(recorded, declared, stage=CheckStage.ADVICE, *, is_preview=True, **settings):
+def checked(recorded, declared, *, is_preview=True, **settings):
     plan = stack_plan_of(after(3), cluster(3, **settings))
     plan = having_seen(plan, state_provider=recorded, file_provider=declared)
-    plan = run_stages(in_run(plan, is_preview=is_preview, stack="prod"), stage)
+    plan = run_stages(
+        in_run(plan, is_preview=is_preview, stack="prod"), CheckStage.STATE, CheckStage.ADVICE
+    )
     return [*plan.refusals], [each for each in plan.warnings if "stack file" in each.text]
 
 
-@pytest.mark.parametrize("stage", [CheckStage.STORED_LOGINS, CheckStage.ADVICE])
-def test_a_passphrase_does_not_replace_a_key_service(stage):
-    assert checked(KEY_SERVICE, PASSPHRASE, stage) == ([Code("passphrase-returns")], [])
+def test_a_passphrase_does_not_replace_a_key_service():
+    assert CheckStage.STATE not in OF_MACHINES  # Else a preview without connections would pass.
+    assert checked(KEY_SERVICE, PASSPHRASE) == ([Code("passphrase-returns")], [])
 
 
 def test_an_update_without_a_preview_says_that_the_state_is_saved_anyway():

@@ -26,7 +26,7 @@ def update(edit, patroni):
 
 
 def verdict(stack):
-    checked = run_stages(stack, CheckStage.STATE_ROOM)
+    checked = run_stages(stack, CheckStage.STATE)
     return [*checked.refusals], [*checked.warnings]
 
 
