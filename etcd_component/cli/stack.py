@@ -51,7 +51,10 @@ class Stack:
         ssh_user: str | None = None,
         ssh_key: str | None = None,
         ssh_transport: str | None = None,
+        offline: bool = False,
     ) -> None:
+        """With `offline`, the inventory's logins are not looked up, and so cannot be used."""
+        self._offline = offline
         ssh_user = ssh_user and check_flag("--ssh-user", KEYS["sshUser"], ssh_user)
         self.name, self.ssh_user, self.ssh_key = name, ssh_user, ssh_key
         self._flags: dict[str, Any] = {"sshUser": ssh_user} if ssh_user else {}
@@ -138,7 +141,12 @@ class Stack:
                 return None
         stack = "" if "inventory" in self._flags else self.name
         configuration = load(
-            self._get, environ, previous=previous, needs_ca=for_update, stack=stack
+            self._get,
+            environ,
+            previous=previous,
+            needs_ca=for_update,
+            offline=self._offline,
+            stack=stack,
         )
         completed = (
             adopted_cluster.from_record(previous.cluster(each.name), each)

@@ -100,6 +100,12 @@ def test_stored_values_need_one_early_export_and_no_planner(line, state):
     assert calls() == ["stack"]
 
 
+def test_the_key_of_backups_needs_two_early_queries_and_no_login():
+    _, *at_starts = watched("backup-key prod")
+    assert [among(each, "cli.commands") for each in at_starts] == [[], []]
+    assert calls() == ["config", "stack"]
+
+
 def test_the_status_does_not_load_the_readers_of_the_inventory():
     code = "import sys, etcd_component.cli.commands.status; print(*sys.modules)"
     modules = subprocess.check_output([sys.executable, "-c", code], text=True).split()

@@ -183,7 +183,7 @@ def print_keys(stack: str, cluster: str | None, passphrase_file: Path | None) ->
     if passphrase_file is None:
         keys = {
             each.name: _key(each)
-            for each in _find_clusters_with_backups(Stack(stack), cluster, advice)
+            for each in _find_clusters_with_backups(Stack(stack, offline=True), cluster, advice)
         }
     else:
         try:
