@@ -6,6 +6,7 @@ import base64
 import contextlib
 import http.client
 import ssl
+import threading
 from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
@@ -22,6 +23,8 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.values.json_object import json_object
 
 _SECONDS = 4
+_HEAD_START = 1.0
+"""The seconds after which an unfinished handshake gets a second one beside it."""
 _failed: set[str] = set()
 """The URLs that have failed. They are tried last, so a silent member delays a run only once."""
 _T = TypeVar("_T")
@@ -104,16 +107,32 @@ def handshakes(
     account: UnixAccount, access: ConnectionSettings
 ) -> dict[str, errors.ApiError | None]:
     """Return for each URL why TLS with it fails, or None."""
-
-    def attempt(url: str) -> errors.ApiError | None:
-        try:
-            _ask(account, access._replace(urls=(url,), password=""), id, needs_gateway=False)
-        except errors.ApiError as error:
-            return error
-        return None
-
+    singles = [access._replace(urls=(url,), password="") for url in access.urls]
     with accounts.acting_as(account):
-        return dict(zip(access.urls, for_each(attempt, access.urls)))
+        return dict(zip(access.urls, for_each(lambda one: _try_tls(account, one), singles)))
+
+
+def _try_tls(account: UnixAccount, access: ConnectionSettings) -> errors.ApiError | None:
+    """Return why TLS with the one URL of `access` fails, or None.
+
+    A few lost packets can stall a connection until its timeout. The second attempt overlaps the
+    first, because a preview has no time to wait twice for a member that hangs.
+    """
+    results: list[errors.ApiError | None] = []
+    has_result = threading.Event()
+
+    def attempt(delay: float) -> None:
+        if has_result.wait(delay):
+            return
+        try:
+            _ask(account, access, id, needs_gateway=False)
+            results.append(None)
+        except errors.ApiError as error:
+            results.append(error)
+        has_result.set()
+
+    for_each(attempt, (0, _HEAD_START))
+    return None if None in results else results[0]
 
 
 def try_endpoints(

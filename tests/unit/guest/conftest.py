@@ -23,6 +23,7 @@ def linux_or_its_fakes(monkeypatch):
 @pytest.fixture
 def etcd(tmp_path, monkeypatch):
     monkeypatch.setattr(etcd_login, "_SECONDS", NEVER)
+    monkeypatch.setattr(etcd_login, "_HEAD_START", NEVER)
     # An endpoint that has failed in an earlier test may have had the same port.
     monkeypatch.setattr(etcd_login, "_failed", set())
     with Etcd(tmp_path) as served:

@@ -1,6 +1,9 @@
 """A trial of a login shows what the program itself would meet."""
 
+import itertools
 import os
+import threading
+from unittest.mock import Mock
 
 import pytest
 
@@ -56,11 +59,32 @@ def test_no_thread_gives_the_others_roots_rights_back(settings, monkeypatch, ask
     users = []
 
     def for_each(function, urls):
+        results = []
         for url in urls:
-            result = function(url)
+            results.append(function(url))
             users.append(os.geteuid())
-            yield result
+        return results
 
     monkeypatch.setattr(etcd_login, "for_each", for_each)
     ask(accounts.find(OTHER_USER), settings)
-    assert users == [OTHER_USER]
+    assert {*users} == {OTHER_USER}
+
+
+def test_one_stalled_connection_makes_no_member_unreachable(settings, monkeypatch):
+    numbers, is_repeated = itertools.count(), threading.Event()
+
+    def stall_once(*_, **__):
+        if next(numbers) == 0:
+            is_repeated.wait(10)
+            raise errors.AnswerTimeout("no answer in time")
+        is_repeated.set()
+
+    monkeypatch.setattr(etcd_login, "_HEAD_START", 0)
+    monkeypatch.setattr(etcd_login, "_ask", stall_once)
+    assert etcd_login.try_endpoints(accounts.own(), settings) == {settings.urls[0]: None}
+
+
+def test_a_quick_rejection_is_not_tried_again(settings, monkeypatch):
+    monkeypatch.setattr(etcd_login, "_ask", ask := Mock(side_effect=errors.ConnectionLost()))
+    assert etcd_login.handshakes(accounts.own(), settings) == {settings.urls[0]: ask.side_effect}
+    assert ask.call_count == 1
