@@ -13,6 +13,7 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.preview import split_brain
 from etcd_component.preview.gates import refusals
 from etcd_component.shared.diagnosis.finding_type import Trait
+from etcd_component.shared.diagnosis.network_causes import PACKET_LOSS
 from etcd_component.status.findings.machines.local_clock import LOCAL_CLOCK
 from etcd_component.status.findings.members.health import NOT_HEALTHY
 from etcd_component.status.findings.members.no_answer import NOT_INSPECTED, SSH_LIMIT
@@ -60,7 +61,7 @@ def _drift_warning(report: Report, plan: ClusterPlan, findings: Sequence[StatusF
             verdict += Text(" ({etcd-cluster:status} waits longer)")
     elif plan.restore:
         verdict = "has these problems before the restore"
-    elif report.sides or any(finding.trouble for finding in findings):
+    elif report.sides or any(each.trouble or each.type is PACKET_LOSS for each in findings):
         verdict = Text("is in trouble ({etcd-cluster:status} shows how to fix it)")
     else:
         verdict = Text("has drifted ({etcd-cluster:status} shows how to fix it)")

@@ -154,3 +154,10 @@ def test_packet_loss_at_one_node_is_one_cause_and_ends_with_it(three, lab):
     assert line.startswith("packet-loss ")
     assert "etcd-3" in line
     assert causes(three) == ""
+
+
+def test_packet_loss_does_not_explain_a_stopped_member(three, lab):
+    three.stop(3)
+    with faults.packet_loss(lab, 12, 0.4):
+        (cause,) = network.causes_in(networks(three))
+    assert (cause.type.key, "etcd-3" in cause.explains) == ("packet-loss", False)

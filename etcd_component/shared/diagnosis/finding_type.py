@@ -128,6 +128,8 @@ class Urgency(IntEnum):
 
     The rules for that are in `operations.table`.
     """
+    PACKET_LOSS = auto()
+    """A cluster can work despite some loss, so an outage with a fix of its own comes first."""
     UNEXPLAINED_OUTAGE = auto()
     OTHER = auto()
     UNEXPLAINED = auto()

@@ -52,7 +52,27 @@ def causes_in(networks: Mapping[str, Network]) -> Iterator[DiagnosedCause]:
                 # Give only a note if the probed ports are not from etcd's member list. The member
                 # then probably does not run, and so has another reason to fail.
                 yield replace(causes.cut_off_or_alone(name, cut), is_note=not network.is_listed)
-    yield from _group_into_causes(faults)
+    for cause in _group_into_causes(faults):
+        yield (
+            _explaining_only_running(cause, networks) if cause.type is causes.PACKET_LOSS else cause
+        )
+
+
+def _explaining_only_running(
+    cause: DiagnosedCause, networks: Mapping[str, Network]
+) -> DiagnosedCause:
+    """Drop the members whose etcd does not listen from those that a cause explains.
+
+    Packet loss stops no etcd, so such a member keeps the advice for its own fault.
+    """
+    running = {name for name, network in networks.items() if network.serving}
+    running |= {
+        link.name
+        for network in networks.values()
+        for link in network.links
+        if link.outcome in {links.OPEN, links.ANSWERED}
+    }
+    return replace(cause, explains=tuple(name for name in cause.explains if name in running))
 
 
 def causes_among_running(name: str, failed: Sequence[Link]) -> list[DiagnosedCause]:

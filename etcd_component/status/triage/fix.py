@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual, Step
 from etcd_component.shared.diagnosis.finding_type import FindingType, Trait, Urgency
-from etcd_component.shared.diagnosis.network_causes import CUT_OFF
+from etcd_component.shared.diagnosis.network_causes import CUT_OFF, PACKET_LOSS
 from etcd_component.shared.members.sides import Side
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.collect.desired import DesiredCluster
@@ -48,6 +48,8 @@ def steps_for(side: Side, report: Report) -> tuple[Step, ...]:
 
 
 def _urgency(finding: StatusFinding, report: Report) -> Urgency:
+    if finding.type is PACKET_LOSS:
+        return Urgency.PACKET_LOSS
     has_fix = bool(finding.steps)
     if finding.is_held_back:
         # Rank a command on the node, such as `systemctl start`, ahead of a repair. A repair would

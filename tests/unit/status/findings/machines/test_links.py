@@ -6,6 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component import render
+from etcd_component.preview import drift_warnings
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review import reporter
 from etcd_component.shared.diagnosis import links, reconnect
@@ -16,6 +17,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.output import formats
+from etcd_component.status.triage.fix import steps_of
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.preview.predictions import RESTARTED, observation, predict, previous, state
 from tests.unit.status.observations import during, plain_certificates, with_facts, with_status
@@ -97,6 +99,32 @@ def test_loss_among_all_is_one_cause_that_explains_timeouts(observation):
     assert (cause.key, cause.member) == ("packet-loss", "")
     assert "between etcd-1, etcd-2 and etcd-3: 45 %" in cause.message
     assert {each.key: each.own_steps for each in symptoms} == {"no-list": (), "not-healthy": ()}
+    assert steps_of(report) == cause.steps
+
+
+@pytest.mark.parametrize("down", [(3,), (2, 3)])
+@pytest.mark.parametrize("fault", [{}, {"stage": "lost", "data": "none"}])
+def test_loss_does_not_change_the_fix_for_a_member_that_is_down(observation, down, fault):
+    def report(loss):
+        faults = failing("12 13 21 23 31 32", links.OPEN, PORTS, loss=loss)
+        faults |= {
+            key: {"outcome": links.REFUSED, "loss": loss} for key in faults if key[1] in down
+        }
+        found = with_status(seen(observation, faults), 1, healthy=len(down) == 1)
+        for seq in down:
+            own = readings(seq, faults, serving=())
+            found = with_facts(found, seq, readings=own, unit="inactive", **fault)
+            found = with_status(found, seq, error="connection refused", reached=False)
+        return analyze(found)
+
+    assert report(0.2).findings[0].key == "packet-loss"
+    assert steps_of(report(0.2)) == steps_of(report(0))
+
+
+def test_preview_does_not_call_loss_drift(observation, previous):
+    report = analyze(seen(observation, failing("13 32", links.OPEN, loss=0.4)))
+    (plan,) = stack_plan_of(previous, RESTARTED).clusters
+    assert "is in trouble" in next(drift_warnings.warnings(report, plan)).text
 
 
 def test_loss_keeps_no_member_from_its_restart():
