@@ -14,7 +14,7 @@ from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.frame import describe_os_error
 from etcd_component.shared.diagnosis.symptom import SymptomRefusal
 from etcd_component.shared.io import files
-from etcd_component.shared.io.output import Refusal, render_for_reader
+from etcd_component.shared.io.output import OnlyWaited, Refusal, render_for_reader
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -51,6 +51,8 @@ def recording(run: Run) -> Iterator[None]:
         yield
     except SymptomRefusal:
         raise  # Not recorded: the status checks the cluster's health itself.
+    except OnlyWaited:
+        raise  # Not recorded: the cause is on the node that this step has waited for.
     except Refusal as refusal:
         _save(run, str(refusal))
         raise

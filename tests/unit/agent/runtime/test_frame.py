@@ -13,7 +13,7 @@ from etcd_component.agent.report import serve_metrics
 from etcd_component.agent.runtime import frame, last_refusal
 from etcd_component.agent.system import waits
 from etcd_component.shared.diagnosis.symptom import SymptomRefusal
-from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.io.output import OnlyWaited, Refusal
 from etcd_component.shared.operations.verdict import RefuseVerdict
 from tests.unit.agent.command_lines import ROLLOUT, events, start
 
@@ -120,6 +120,7 @@ def test_another_stack_neither_records_nor_drops_a_refusal(step):
 
 def test_only_a_refused_step_of_a_claimed_machine_is_recorded(step, machine):
     assert step(ROLLOUT, SymptomRefusal("etcd-2 is down")) == ""
+    assert step(ROLLOUT, OnlyWaited("the join of etcd-2 has failed")) == ""
     assert step("etcd-node preflight", Refusal("no")) == ""
     assert step("etcd-node drop-user", Refusal("no")) == ""
     assert step(ROLLOUT, ConnectionResetError()) == ""
