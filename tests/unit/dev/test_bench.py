@@ -8,7 +8,7 @@ from functools import partial
 import pytest
 
 from dev import released
-from dev.bench import commands, fleet, leftovers, life, preinstalled, servers, transports
+from dev.bench import commands, fleet, leftovers, life, preinstalled, servers, transports, users
 from dev.bench.fleet import Plan
 from dev.bench.link import distant
 from dev.bench.table import figures_table, spread, table
@@ -193,3 +193,15 @@ def test_each_command_is_compared_with_the_export_of_its_own_run():
     text = words(commands.as_text({"small": runs}))
     assert "--show-secrets 2.0 (1.0-3.0) s pulumi stack export" in text
     assert "outputs 3.0 s, 1.5 (1.0-3.0) x etcdctl" in text
+
+
+def test_many_users_are_compared_with_a_tenth_of_them() -> None:
+    few, many = (
+        {"users": 10, "state": 500, "create": 4},
+        {"users": 100, "state": 1400, "create": 20},
+    )
+    lines = [
+        " ".join(line.split()) for line in users.as_text({"10": [few], "100": [many]}).split("\n")
+    ]
+    assert lines[1:3] == ["create 4.0 s 20 s", "growth - 5.0 x"]
+    assert lines[-1] == "for each further user - 10 KiB"
