@@ -210,7 +210,7 @@ def build_monitor(
     if "listen" in fields:
         fields["listen_address"], fields["port"] = fields.pop("listen")
     monitor = Monitor(Node(address, login), runbook_url=context.runbook_url, **fields)
-    pasted_values.check_monitor(located.location, monitor, context.previous.monitor, diagnostics)
+    pasted_values.check_monitor(located.location, monitor, context, diagnostics)
     return MonitorBuilder(located.location, monitor)
 
 

@@ -22,6 +22,7 @@ from etcd_component.inventory.values import (
     mapping,
     require_plain,
 )
+from etcd_component.inventory.values.characters import find_pasted
 from etcd_component.inventory.values.quantities import amount, byte_count, duration
 from etcd_component.model.errors import InvalidValue
 from etcd_component.text.suggestions import closest, hint
@@ -299,6 +300,8 @@ def kind_of(minor: str, key: str) -> str:
     keys = known_keys(minor)
     if key in keys:
         return keys[key]
+    if pasted := find_pasted(str(key)):
+        raise pasted
     # The key may have been pasted from a command line or from the environment, so strip `--` and
     # `ETCD_` before looking for a similar key.
     meant = str(key).lstrip("-").removeprefix("ETCD_")

@@ -31,6 +31,7 @@ _INSTEAD_OF_SECRET: Final = re.compile(
 )
 """A whole secret that may be a variable, a placeholder or ciphertext, but may also be real."""
 _SECRETS: Final = frozenset({*(each.name for each in DECLARED), *SECRET_SETTINGS, "access_key"})
+_NAMESPACE_AND_SCOPE: Final = 2
 _DECIMAL: Final = re.compile(r"[1-9][0-9]{17,}")
 """A serial number that looks decimal, because it has 18 or more digits and no letter.
 
@@ -129,11 +130,26 @@ def _permission_advice(permission: Permission, *, of_client: bool) -> str:
 
 
 def _leader_key_advice(key: str) -> str:
-    """Return the advice for a key of vip-manager that is a scope's prefix, or ends with a slash."""
-    name = key.rstrip("/")
-    if name == key and (key.endswith("leader") or not re.fullmatch(r"(/[\w.-]+){2}", key)):
+    """Return the advice for a key of vip-manager that is close to a leader key, but is none."""
+    parts = [each for each in key.rstrip(",;").split("/") if each]
+    # Any other key may be one that the user's own program writes.
+    is_meant_for_patroni = key.endswith("/") or len(parts) == _NAMESPACE_AND_SCOPE
+    if parts and parts[-1].lower() == "leader":
+        is_meant_for_patroni = True
+        parts.pop()
+    # The second part is a scope, whatever its name.
+    if parts[_NAMESPACE_AND_SCOPE:][-1:] == ["leader"]:
+        parts.pop()
+    meant = "/".join(["", *parts, "leader"])
+    if not is_meant_for_patroni:
         return ""
-    meant = f"{name.removesuffix('/leader')}/leader"
+    if len(parts) < _NAMESPACE_AND_SCOPE:
+        return (
+            f"vip-manager would watch {format_value(key)}, but a leader key has Patroni's namespace"
+            " and scope. Write both, as in /service/main/leader"
+        )
+    if key == meant:
+        return ""
     return (
         f"vip-manager watches one key, and Patroni never writes {format_value(key)}. Write {meant}"
     )

@@ -4,19 +4,24 @@ The readers of other values refuse such text anyway. Secrets are not checked, be
 be a password. A value that may be in use only gets a warning.
 """
 
+import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory.building.builder import ClusterBuilder
+from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import characters, leaves, prefixes
 from etcd_component.model import Client, Monitor
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.render import yaml_text
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.result import digest
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.state.records.monitor import MonitorRecord
 
 _OF_TARGETS = ("url", "bucket", "prefix", "region", "storage_class", "access_key")
+_ESCAPES = re.compile(r"[\\%$]")
+"""The characters that are added to a word when it is written into a unit of systemd."""
 
 
 class _Found(NamedTuple):
@@ -24,24 +29,26 @@ class _Found(NamedTuple):
     value: str
     """The value as the state would have it."""
     slip: InvalidValue | None
+    may_be_meant: bool = False
 
 
 def check(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
     """Report the slips in the settings of a valid cluster."""
-    for location, value, slip in (*_in_keys(cluster), *_in_backup(cluster), *_in_others(cluster)):
-        if slip:
-            is_kept = _may_be_unrecorded(cluster) or _is_recorded(value, cluster.previous)
-            report(location, slip, diagnostics, only_warns=is_kept)
+    for each in (*_in_keys(cluster), *_in_backup(cluster), *_in_others(cluster)):
+        if each.slip:
+            is_kept = _may_be_unrecorded(cluster) or _is_recorded(each.value, cluster.previous)
+            report(each.location, each.slip, diagnostics, only_warns=is_kept or each.may_be_meant)
 
 
 def check_monitor(
-    location: str, monitor: Monitor, previous: MonitorRecord, diagnostics: Diagnostics
+    location: str, monitor: Monitor, context: BuildContext, diagnostics: Diagnostics
 ) -> None:
     """Report the slips in the URLs of the monitor's Alertmanagers."""
     for url in monitor.alertmanagers:
         if slip := characters.find_slip(url):
-            files = (text for each in previous.machines.values() for text in each.files.values())
-            is_kept = any(url in text for text in files)
+            machines = context.previous.monitor.machines.values()
+            files = "".join(text for each in machines for text in each.files.values())
+            is_kept = not context.needs_ca or _ESCAPES.sub("", url) in _ESCAPES.sub("", files)
             report(f"{location}.alertmanager", slip, diagnostics, only_warns=is_kept)
 
 
@@ -63,22 +70,42 @@ def _in_keys(cluster: ClusterBuilder) -> Iterator[_Found]:
     for role in cluster.settings.roles:
         for number, permission in enumerate(role.permissions, 1):
             location = f"{vars_['etcd_roles'].location}.{role.name}[{number}].{permission.scope}"
-            yield _examine(location, permission.key)
-            yield _examine(location, permission.range_end or "")
+            if permission.scope != "range":
+                yield _examine_key(location, permission.key)
+                continue
+            # A range is the way to grant keys that really have such a character.
+            for key in (permission.key, permission.range_end or ""):
+                yield _Found(location, key, characters.find_slip(key), not _has_slip_at_end(key))
     for client in cluster.settings.clients:
         written = vars_["etcd_clients"].value.get(client.name, {})
         field = "key" if "key" in written else "prefix"
         location = f"{vars_['etcd_clients'].location}.{client.name}.{field}"
         key = client.permission.key
-        slip = characters.find_slip(key) or (_patroni_key(client) if field == "prefix" else None)
-        yield _Found(location, key, slip)
+        if client.kind == "generic":
+            yield _examine_key(location, key)
+        else:
+            slip = characters.find_slip(key) or (_in_scope(client) if field == "prefix" else None)
+            yield _Found(location, key, slip)
 
 
-def _patroni_key(client: Client) -> InvalidValue | None:
+def _examine_key(location: str, key: str) -> _Found:
+    slip = characters.find_slip(key)
+    if slip and not _has_slip_at_end(key):
+        fix = Text("{fix}; if the keys really have that, use a range in {etcd_roles}", fix=slip.fix)
+        slip = InvalidValue(slip.problem, fix)
+    return _Found(location, key, slip)
+
+
+def _has_slip_at_end(key: str) -> bool:
+    return len(key) > 1 and any(map(characters.find_slip, (key[0], key[-1])))
+
+
+def _in_scope(client: Client) -> InvalidValue | None:
     # The model has the key that vip-manager reads, which is `leader` below the prefix.
     prefix = client.permission.key.removesuffix("leader")
-    # Patroni's other keys, such as `history`, may well be the names of scopes.
-    is_doubtful = client.kind in {"patroni", "vip-manager"} and prefix.endswith("/leader/")
+    if found := re.search(r"/(<[\w-]+>|\{\w+\})/", prefix):
+        return InvalidValue(f"it has the placeholder {found[1]}", "write the name in its place")
+    is_doubtful = prefix.rstrip("/").rpartition("/")[2] in prefixes.RESERVED
     return prefixes.find_patroni_key(prefix) if is_doubtful else None
 
 
@@ -126,7 +153,7 @@ def _may_be_unrecorded(cluster: ClusterBuilder) -> bool:
         return True
     if restore and restore.number > previous.restored:
         return True
-    if not previous.available:
-        # With a damaged state, the commands that find the backups must still load the inventory.
-        return not cluster.is_for_update
+    # With a damaged or lost state, the commands that find the backups must load the inventory.
+    if not cluster.is_for_update or Operation.DESTROY in previous.under_way:
+        return True
     return bool(previous.members) and (previous.is_migrating or not previous.declared)

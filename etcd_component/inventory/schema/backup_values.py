@@ -101,6 +101,8 @@ def _endpoint(value: Any) -> str:
         raise InvalidValue(f"{format_value(url)} names a bucket, not its server", fix)
     if "://" not in url and re.fullmatch(r".+[.:]\w+", server := url.partition("/")[0]):
         fix = f"write https://{server}, or http:// if the server has no TLS"
+        if path := url.removeprefix(server).strip("/"):
+            fix += f", and the rest as {_bucket_and_prefix(path)}"
         raise InvalidValue(f"{format_value(url)} is not the URL of a server", fix)
     parts = network.url_parts(url)
     if parts.scheme not in {"http", "https"} or not _is_server(parts):

@@ -158,6 +158,8 @@ def fix_for_text(value: Any, quote: str = "write it in quotes") -> str:
 
     `quote` is the advice for a value that only lacks quotes, such as a number.
     """
+    if isinstance(value, bytes):
+        return "decode the bytes"
     if isinstance(value, bool):
         return "this is not a switch, so write the value itself, or " + OMIT
     return "write a single value" if isinstance(value, Mapping | list | tuple) else quote

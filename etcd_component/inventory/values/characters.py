@@ -27,9 +27,11 @@ def find_slip(text: str) -> InvalidValue | None:
     """Return the error for a slip in a key or a name: a pasted character, or a stray one."""
     if pasted := find_pasted(text):
         return pasted
+    if re.search(r"(/ +|[,;] *)/\w", text):
+        return InvalidValue("it has several keys or paths", "write only one here")
     if re.search(r"(^|/) | ($|/)", text):
         return InvalidValue("it has a space at an end or beside a slash", "delete the space")
-    if re.search(r"""^["'`]|["'`]$""", text):
+    if re.search(r"""^(["'`]|\u300c/)|["'`]$|/\u300d$""", text):
         return InvalidValue("it has a quote as its first or last character", "delete that quote")
     if text.endswith(("/,", "/;")):
         return InvalidValue(f"it ends with {text[-1]}", "delete that character")

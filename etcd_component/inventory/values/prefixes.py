@@ -11,6 +11,8 @@ from etcd_component.shared.patroni.keys import MEMBERS, NAMES
 
 _PATRONI_KEY: Final = re.compile(rf"(/[^/]+/.+?/)({'|'.join(NAMES)}|{MEMBERS[:-1]}(?:/[^/]+)?)/?")
 """A namespace and a scope, followed by the name of one of Patroni's keys."""
+RESERVED: Final = ("leader", MEMBERS[:-1])
+"""Patroni's keys that are copied by mistake. Others, such as `history`, may well name a scope."""
 _WILDCARD: Final = re.compile(r"\^?(.*?)\.?\*+")
 
 
@@ -65,7 +67,7 @@ def find_patroni_key(prefix: str) -> InvalidValue | None:
         return None
     scope, key = match.groups()
     fix = f"delete {key} from the prefix, which leaves {scope}"
-    if key != "leader" and "/" not in key:
+    if key not in RESERVED and "/" not in key:
         fix += f"; if {key} is the name of the scope, write {scope}{key}/"
     return InvalidValue(f"it ends with {key}, which is one of Patroni's keys", fix)
 

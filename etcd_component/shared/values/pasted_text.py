@@ -61,7 +61,9 @@ def find_in_yaml(text: str) -> Slip | None:
         what, fix = "the ``` of a Markdown code block", "delete these lines"
     elif found := ODD_SPACE.search(text) or _TRAILING_SPACE.search(text):
         what = f"the invisible character U+{ord(found[1]):04X} ({name_of(found[1])})"
-        fix = "replace all of them with ordinary spaces"
+        # A space in place of a character without a width would change the indentation.
+        has_width = found[1].isspace()
+        fix = "replace all of them with ordinary spaces" if has_width else "delete all of them"
     else:
         return None
     return Slip(what, fix, text.count("\n", 0, found.start()) + 1)

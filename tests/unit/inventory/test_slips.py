@@ -2,6 +2,7 @@
 
 import re
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,7 +11,11 @@ from etcd_component import inventory
 from etcd_component.inventory.arguments.loading import load_arguments
 from etcd_component.inventory.checks import pasted_values
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.monitoring.units import alerts_unit
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.state.records.monitor import MonitorRecord
 from etcd_component.state.records.stack import StackRecord
 from tests.unit.helpers.program.recording import recorded
 from tests.unit.helpers.state.exported import state_after
@@ -61,6 +66,7 @@ def key_of(configuration):
         TARGET % "url: 'https://s3.example.com', bucket: <b>",
         TARGET % "url: <s3.example.com>, bucket: b",
         ONE % "etcd_options: {host-whitelist: [<a.example>]}",
+        ONE % "etcd_options: {<max-learners>: 2}",
         ONE % "etcd_accept_demotion: [<main>]",
         ONE % "etcd_cluster: <events>",
         ONE % "etcd_version: <3.7.3>",
@@ -99,6 +105,10 @@ def test_straight_quotes_give_the_prefix(loaded):
         ("'`/pg/main/`'", "a quote"),
         ('/pg/main/"', "a quote"),
         ("'/pg/main/,'", "ends with ,"),
+        ("\u300c/pg/main/\u300d", "a quote"),
+        ("'/pg/a/ /pg/b/'", "several"),
+        ("'/pg/a/,/pg/b/'", "several"),
+        ("'/pg/a, /pg/b'", "several"),
     ],
 )
 def test_a_slip_in_a_prefix_is_named(refused, kind, prefix, named):
@@ -144,6 +154,19 @@ def test_the_urls_of_the_monitor_are_checked():
     assert "en dash" in warning
 
 
+@pytest.mark.parametrize("path", [f"a{DASH}b", f"a%20{DASH}b"])
+def test_a_stored_url_of_the_monitor_keeps_working(monkeypatch, path):
+    monitor = {"host": "192.0.2.9", "alertmanager": [f"http://alerts:9093/{path}"]}
+    get = {"inventory": samples.tree({}), "etcd_monitor": monitor}.get
+    with monkeypatch.context() as patch:
+        patch.setattr(pasted_values, "check_monitor", lambda *_: None)
+        unit = alerts_unit(inventory.load(get, {}, offline=True).monitor)
+    machines = {"192.0.2.9": SimpleNamespace(files={"alerts.service": unit})}
+    previous = StackRecord(monitor=MonitorRecord(machines=machines))
+    found = inventory.load(get, {}, previous=previous, offline=True).warnings
+    assert sum("is used as it is" in each for each in found) == 1
+
+
 def with_prefix(prefix, kind="generic"):
     return {"etcd_clients": {"a": {"kind": kind, "prefix": prefix}}}
 
@@ -156,6 +179,8 @@ def with_prefix(prefix, kind="generic"):
         lambda mark: with_prefix(f"/pg/{mark}/leader/", "vip-manager"),
         lambda mark: {"etcd_roles": {"a": [{"permission": "read", "range": ["/", f"/{mark} "]}]}},
         lambda mark: samples.backup(access_key="a", secret_key="b", prefix=f"{mark}/ "),
+        lambda mark: samples.process(f"/bin/keys {DASH}{mark}"),
+        lambda mark: {"etcd_accept_demotion": [f"{mark}{DASH}1"]},
         lambda mark: {"etcd_options": {"host-whitelist": f"{mark}{DASH}1"}},
         lambda mark: {"etcd_archive_url": f"https://a.example/{mark}{DASH}1.tgz"},
     ],
@@ -184,10 +209,55 @@ def test_a_value_that_other_data_may_have_only_gets_a_warning(operation):
     assert sum("a space" in each for each in found) == 1
 
 
-def test_a_damaged_state_does_not_keep_a_stored_slip_from_the_backups():
+@pytest.mark.parametrize("previous", [None, StackRecord()], ids=["damaged", "lost"])
+def test_no_slip_keeps_a_stack_without_its_state_from_the_backups(previous):
+    monitor = {"host": "192.0.2.9", "alertmanager": [f"http://alert{DASH}1:9093"]}
+    get = {"inventory": samples.tree(with_prefix("/a/ ")), "etcd_monitor": monitor}.get
+    found = inventory.load(get, {}, previous=previous, offline=True, needs_ca=False).warnings
+    assert sum("is used as it is" in each for each in found) == 2
+
+
+def test_no_slip_blocks_the_undoing_of_a_destroy_that_has_deleted_the_records():
+    record = ClusterRecord("etcd", under_way=frozenset({Operation.DESTROY}))
     get = {"inventory": samples.tree(with_prefix("/a/ "))}.get
-    (warning,) = inventory.load(get, {}, offline=True, needs_ca=False).warnings
-    assert "is used as it is" in warning
+    found = inventory.load(get, {}, previous=StackRecord(clusters={"etcd": record}), offline=True)
+    assert sum("is used as it is" in each for each in found.warnings) == 1
+
+
+@pytest.mark.parametrize("key", [f"/a{DASH}b/", f"/kids{APOSTROPHE}/", "/a / b/"])
+def test_a_key_that_really_has_such_a_character_can_be_granted(loaded, refused, key):
+    assert "range" in refused(CLIENT % ("generic", f'"{key}"')).fix
+    (cluster,) = loaded(ROLE % f'range: ["{key}", "{key[:-1]}0"]').clusters
+    assert cluster.settings.roles[0].permissions[0].key == key
+
+
+def test_a_range_may_begin_with_the_first_printable_character(loaded):
+    (cluster,) = loaded(ROLE % "range: [' ', '~']").clusters
+    assert cluster.settings.roles[0].permissions[0].key == " "
+
+
+@pytest.mark.parametrize("scope", ["<scope>", "{scope}"])
+def test_a_placeholder_is_no_scope(refused, scope):
+    assert "placeholder" in refused(CLIENT % ("patroni", f"'/pg/{scope}/'")).problem
+
+
+def test_bytes_are_not_advised_to_be_quoted():
+    with pytest.raises(InvalidInventory, match="decode"):
+        samples.load(with_prefix(b"/a/"))
+
+
+def test_a_zero_width_space_is_deleted_and_does_not_become_indentation(refused):
+    assert refused("etcd:\n  hosts: {}\n\u200b  vars: {}\n").fix == "delete all of them"
+
+
+def test_the_path_of_a_url_without_a_scheme_is_not_dropped(refused):
+    assert "prefix: etcd/" in refused(TARGET % "url: s3.example.com/b/etcd, bucket: b").fix
+
+
+@pytest.mark.parametrize("field", ["prefix: /service/", "key: /leader", "key: /service/"])
+def test_a_key_of_vip_manager_needs_a_scope(loaded, field):
+    (warning,) = loaded(ONE % f"etcd_clients: {{a: {{kind: vip-manager, {field}}}}}").warnings
+    assert "namespace and scope" in warning
 
 
 @pytest.mark.parametrize(
@@ -198,6 +268,7 @@ def test_a_damaged_state_does_not_keep_a_stored_slip_from_the_backups():
         ("vip-manager", "service/main/leader", "/service/main/leader"),
         ("patroni", "/pg/main/leader", "/pg/main/"),
         ("patroni", "/pg/main/config", "/pg/main/"),
+        ("patroni", "/pg/main/members/", "/pg/main/"),
         ("patroni", "/pg/main/members/db-1", "/pg/main/"),
         ("patroni", "/pg/main/optime/leader", "/pg/main/"),
         ("patroni", "/pg/main", "/pg/main/"),
@@ -229,7 +300,13 @@ def test_the_key_of_vip_manager_is_named_in_its_prefix(refused):
     assert fix.startswith("delete leader from the prefix")
 
 
-@pytest.mark.parametrize("key", ["/pg/main/leader/", "/pg/main", "/pg/main/"])
+@pytest.mark.parametrize(
+    "key",
+    [
+        *("/pg/main/leader/", "/pg/main", "/pg/main/", "pg/main/leader", "/pg//main/leader"),
+        *("/pg/main/Leader", "'/pg/main/leader,'", "/pg/main/leader/leader"),
+    ],
+)
 def test_the_advised_key_of_vip_manager_is_the_leader_key(loaded, key):
     text = ONE % "etcd_clients: {a: {kind: vip-manager, key: %s}}"
     (warning,) = loaded(text % key).warnings
