@@ -19,6 +19,7 @@ from etcd_component.inventory.option_faults.search import find_faults
 from etcd_component.inventory.option_faults.tls import SUITES
 from etcd_component.render import yaml_text
 from etcd_component.shared.machine.paths import Paths
+from tests.node.members import PASSWORD
 
 pytestmark = [pytest.mark.feature("settings"), pytest.mark.slow]
 
@@ -219,8 +220,6 @@ def test_refused_options_really_fail(trials):
         trials.await_log(f"(?s)(?=.*{re.escape(error)}).*Main process exited")
     for check in (_unusable_suites, _ignored_options, _failures_of_versions, _locked_memory):
         check(trials)
-    trials.start({"max-request-bytes": 10}, is_refused=True)
-    trials.await_log("failed to publish local member")
 
 
 def _unusable_suites(trials):
@@ -256,7 +255,13 @@ def _failures_of_versions(trials):
     if trials.has("enable-v2"):
         trials.serve({"enable-v2": True}, is_refused=True)
         assert trials.get("/readyz").status == 404
+        trials.start({"max-request-bytes": 10}, is_refused=True)
+        trials.await_log("serving client traffic")
+        login = trials.members.call(1, "auth/authenticate", {"name": "root", "password": PASSWORD})
+        assert "too large" in login["message"]
         return
+    trials.start({"max-request-bytes": 10}, is_refused=True)
+    trials.await_log("failed to publish local member")
     trials.start({"corrupt-check-time": -1}, is_refused=True)
     trials.await_log("non-positive interval")
     trials.serve({LOG: ["systemd/journal"], "log-format": "console"}, is_refused=True)
