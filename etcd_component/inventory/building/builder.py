@@ -71,11 +71,6 @@ class ClusterBuilder:
     is_for_update: bool = True
     """False for a command that only looks at the cluster."""
 
-    @property
-    def is_adopted(self) -> bool:
-        """Whether this stack has taken over (adopted) an existing cluster, or is about to."""
-        return bool(self.settings.adopt or self.previous.adoption.found)
-
     def option_path(self, key: str) -> str:
         """Return what sets a key of `Settings.options`: `etcd_options.KEY`, or a parameter."""
         return promoted.path_of(key, self.settings.minor, self.group.vars)
