@@ -26,12 +26,15 @@ def refuse_too_many(plan: ClusterPlan) -> Iterator[Message]:
     if plan.may_recover or plan.adopting:
         return
     cluster, previous = plan.cluster, plan.previous
-    wanted = {"user": cluster.all_users, "role": cluster.all_roles}
+    wanted = {
+        "user": {user.name for user in cluster.all_users},
+        "role": {role.name for role in cluster.all_roles},
+    }
     counts, recorded = {}, {}
-    for kind, entries in wanted.items():
+    for kind, names in wanted.items():
         timers = {backup.USER, defrag.USER} if kind == "user" else set()
         before = {*previous.declared.get(f"{kind}s", ()), *previous.access.managed.get(kind, ())}
-        counts[kind] = len({each.name for each in entries} - timers)
+        counts[kind] = len(names - timers)
         recorded[kind] = len(before - timers)
     kind = max(counts, key=counts.__getitem__)
     if max(recorded.values()) <= MAX_DECLARED < counts[kind]:
