@@ -30,9 +30,9 @@ print(len(names))
 """
 
 LOAD_GUEST = """
-import importlib, pathlib
+import importlib, pathlib, sys
 exec(pathlib.Path("/mnt/guest").read_bytes())
-for name in sources:
+for name in sys.meta_path[0].find_spec.__globals__["sources"]:
     importlib.import_module(name)
 """
 
