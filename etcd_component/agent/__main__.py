@@ -31,9 +31,6 @@ def main() -> int:
             stream.reconfigure(encoding="utf-8", errors="backslashreplace")
     from pathlib import Path
 
-    from etcd_component.agent.system import late_dataclasses
-
-    late_dataclasses.install()
     from etcd_component.agent.runtime import frame
 
     if Path(sys.argv[0]).name.startswith("etcd-monitor"):

@@ -22,8 +22,7 @@ _LISTING_HEAD, _ENTRY_HEAD = 46, 30
 _BYTE_CODE_HEAD = 16
 
 _compiled: dict[tuple[str, bytes], CodeType] = {}
-lock = _thread.RLock()
-"""Held while a thread runs deferred code, such as a module."""
+_lock = _thread.RLock()
 _running: set[int] = set()
 """The `id` of each module whose code is running, so that a nested use does not run it again."""
 
@@ -90,7 +89,7 @@ def install(path: str) -> None:
     # Hold the lock across a fork. A child would otherwise wait forever for a module that another
     # thread of its parent was running.
     os.register_at_fork(
-        before=lock.acquire, after_in_parent=lock.release, after_in_child=lock.release
+        before=_lock.acquire, after_in_parent=_lock.release, after_in_child=_lock.release
     )
 
 
@@ -161,7 +160,7 @@ class _Unused(ModuleType):
 
 def _run(module: ModuleType) -> None:
     """Run a module once; other threads wait for that. If it fails, the next use tries again."""
-    with lock:
+    with _lock:
         if type(module) is not _Unused or id(module) in _running:
             return
         try:

@@ -113,12 +113,12 @@ def test_module_is_compiled_once_for_each_source():
 
 
 def test_module_runs_once_and_keeps_other_threads_out_meanwhile(monkeypatch):
-    monkeypatch.setattr(importer, "lock", type(importer.lock)())
+    monkeypatch.setattr(importer, "_lock", type(importer._lock)())
     entered = []
 
     def get_code(_name):
         with ThreadPoolExecutor() as other:
-            entered.append(other.submit(importer.lock.acquire, blocking=False).result())
+            entered.append(other.submit(importer._lock.acquire, blocking=False).result())
         return "value = 1"
 
     module = ModuleType("one")
