@@ -97,6 +97,8 @@ def run(run: Run[PrepareOptions]) -> None:
         # Ignore a failed cleanup, as on a full disk. It must neither hide the original error nor
         # keep the member stopped.
         with contextlib.suppress(OSError, Refusal):
+            # Delete the marker first. Without the data, it would look like a finished switch.
+            markers.forget_prepared_restore(paths)
             restore_progress.discard_scratch(instance)
         if options.source == OWN:
             readiness.start(instance)

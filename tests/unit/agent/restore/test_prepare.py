@@ -313,6 +313,14 @@ def test_kept_data_is_not_blamed_for_a_full_disk(node, monkeypatch):
     node.refuses(f"{PREPARE} --source {KEPT}", "was not copied: No space.*Free space", SECRETS)
 
 
+def test_discarded_data_does_not_stay_marked_as_prepared(node, etcd, monkeypatch):
+    """The switch would take the former data for the restored data."""
+    monkeypatch.setattr(prepare, "say", Mock(side_effect=BrokenPipeError))
+    with pytest.raises(BrokenPipeError):
+        node.run(FROM_FILE, SECRETS)
+    assert etcd.state.prepared_restore is None
+
+
 def test_a_survivor_whose_copy_fills_the_disk_is_started_again(node, etcd, monkeypatch):
     etcd.leader = 0
     monkeypatch.setattr("shutil.copyfile", Mock(side_effect=FULL))
