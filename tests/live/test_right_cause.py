@@ -32,7 +32,7 @@ def test_no_target_is_blamed_for_a_fault_of_the_node(nodes, backed_up):
     shell(nodes, FIRST, f"chmod -x {ETCDUTL}; etcd-node backup; etcd-node backup; true")
     text = " ".join(backed_up.patient.status().text.split())
     shell(nodes, FIRST, f"chmod +x {ETCDUTL}")
-    assert "the last 2 backups failed on etcd-1: etcdutl cannot be run" in text, text
+    assert "the last 2 backups failed, most recently on etcd-1: etcdutl cannot be run" in text, text
     assert "target local" not in text
     back_up(nodes)
     assert read_status(backed_up.patient).exit == 0

@@ -62,7 +62,7 @@ def _merge(backups: list[BackupFacts], now: float) -> BackupFacts:
     failing = [
         backup for backup in backups if backup.error and (backup.failed or backup.taken) >= taken
     ]
-    last = next((backup for backup in (*failing, *backups) if backup.error), backups[0])
+    last = max(failing or backups, key=lambda backup: (bool(backup.error), backup.failed))
     return replace(
         backups[0],
         since=max((each.since for each in backups if not is_ahead(each.since, now)), default=0),
@@ -126,7 +126,9 @@ def target_findings(
             is_first = backup.failures == 1
             attempts = "backup" if is_first else f"{backup.failures} backups"
             where = "" if backup.failed_node else f" to target {backup.target}"
-            message = f"the last {attempts}{where} failed" + _reason(backup, " ")
+            # The count covers all nodes and causes, but only the latest error is quoted.
+            lead = " " if is_first else ", most recently "
+            message = f"the last {attempts}{where} failed" + _reason(backup, lead)
             remedy = Remedy(
                 "{look}fix that, then run {again} on {node}",
                 node=backup.failed_node or "a node",

@@ -76,8 +76,26 @@ def test_a_fault_of_a_node_is_reported_once_and_blames_no_target():
     failed = dataclasses.replace(FRESH, error="full", failed=NOW, failures=2, failed_node="etcd-2")
     both = node(failed, dataclasses.replace(failed, target="nas"))
     (finding,) = target_findings(newest_backups([node(FRESH), both], NOW), NOW, "etcd", "etcd-1")
-    assert finding.message.startswith("the last 2 backups failed on etcd-2: full; fix that")
+    assert finding.message.startswith("the last 2 backups failed, most recently on etcd-2: full;")
     fix, again = finding.steps
     assert (fix.words, again.instance) == ("correct this error of etcd-2: full", "etcd-2")
     (old,) = target_findings([dataclasses.replace(failed, taken=0)], NOW, "etcd")
     assert old.message.endswith("is missing; the last attempt failed on etcd-2: full")
+
+
+@pytest.mark.parametrize(
+    ("latest_node", "message"),
+    [
+        ("etcd-2", "the last 3 backups failed, most recently on etcd-2: refused;"),
+        ("", "the last 3 backups to target s3 failed: refused;"),
+    ],
+)
+def test_the_latest_failure_of_all_nodes_is_quoted(latest_node, message):
+    first = dataclasses.replace(
+        FRESH, error="full", failed=NOW - 9, failures=2, failed_node="etcd-1"
+    )
+    last = dataclasses.replace(
+        first, error="refused", failed=NOW, failures=1, failed_node=latest_node
+    )
+    (finding,) = target_findings(newest_backups([node(first), node(last)], NOW), NOW, "etcd")
+    assert finding.message.startswith(message)
