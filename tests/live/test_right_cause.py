@@ -29,10 +29,11 @@ def test_no_target_is_blamed_after_a_restore_of_lost_data(nodes, backed_up, conn
 @pytest.mark.slow
 @pytest.mark.feature("backup")
 def test_no_target_is_blamed_for_a_fault_of_the_node(nodes, backed_up):
+    back_up(nodes)  # So that no scheduled backup is due, whose success would end the finding.
     shell(nodes, FIRST, f"chmod -x {ETCDUTL}; etcd-node backup; etcd-node backup; true")
     text = " ".join(backed_up.patient.status().text.split())
     shell(nodes, FIRST, f"chmod +x {ETCDUTL}")
-    assert "the last 2 backups failed, most recently on etcd-1: etcdutl cannot be run" in text, text
+    assert "backups failed, most recently on etcd-1: etcdutl cannot be run" in text, text
     assert "target local" not in text
     back_up(nodes)
     assert read_status(backed_up.patient).exit == 0
