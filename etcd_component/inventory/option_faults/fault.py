@@ -20,6 +20,8 @@ class OptionFault:
     """The words of the remedy; empty if the option can only be deleted."""
     is_ignored: bool = False
     """etcd serves its clients, but does not do what the option says."""
+    may_run: bool = False
+    """The option does harm, but etcd may start with it, so a lost stack may have had it."""
     depends_on: tuple[str, ...] = ()
     """The other keys whose change may make this fault worse."""
 

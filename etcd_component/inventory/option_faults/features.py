@@ -36,7 +36,7 @@ def find(config: Config) -> Iterator[OptionFault]:
             yield OptionFault(key, problem, is_ignored=True)
         elif name == "enable-v2" and value:
             problem = Coded("option-api-v2", "it turns off /readyz, without which updates fail")
-            yield OptionFault(key, problem)
+            yield OptionFault(key, problem, may_run=True)
         elif name == "memory-mlock" and value:
             # The unit cannot lift that limit everywhere: in a container, systemd may not raise it.
             problem = Coded(
@@ -44,7 +44,7 @@ def find(config: Config) -> Iterator[OptionFault]:
                 "etcd exits once its database exceeds systemd's limit of locked memory, which is"
                 " at most 8 MiB by default",
             )
-            yield OptionFault(key, problem)
+            yield OptionFault(key, problem, may_run=True)
         for prefix, switch in _SWITCH_OF_PREFIX.items():
             if name.startswith(prefix) and not _is_on(switch, config):
                 problem = Coded("option-feature-off", "etcd ignores it while its feature is off")

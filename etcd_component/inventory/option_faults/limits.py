@@ -33,6 +33,8 @@ _RANGES: Final = {
     # A member becomes ready only after a write of its own, which a lower limit may refuse. A higher
     # one overflows when etcd adds gRPC's overhead.
     "max-request-bytes": range(1024, 2**63 - 2**19),
+    # etcd adds up to a tenth to it, and panics at the first watch if that overflows.
+    "watch-progress-notify-interval": range(2**63 // 11 * 10),
 }
 _UNBOUNDED: Final = 2**62
 
@@ -59,7 +61,7 @@ def find(config: Config, minor: str) -> Iterator[OptionFault]:
             # etcd 3.5 panics at an unknown stage, once it has a snapshot. Later versions ignore it.
             may_panic = name == "v2-deprecation" and minors.record_or_newest(minor).has_api_v2
             fix = f"delete it, or write {' or '.join(choices[name])}"
-            yield OptionFault(key, problem, fix, is_ignored=not may_panic)
+            yield OptionFault(key, problem, fix, is_ignored=not may_panic, may_run=True)
     for name in config.get("socket-options", ()):
         if name not in SOCKET_OPTIONS:
             problem = Coded(
@@ -77,7 +79,10 @@ def _duration_faults(key: str, value: int, shortest: int) -> Iterator[OptionFaul
             value=value,
         )
         yield OptionFault(
-            key, problem, f'write at least "{shortest // _MILLISECOND}ms", with a unit'
+            key,
+            problem,
+            f'write at least "{shortest // _MILLISECOND}ms", with a unit',
+            may_run=True,
         )
     elif value < 0 and key == "corrupt-check-time":
         # etcd 3.5, whose key has a prefix, runs with such a value.
@@ -85,14 +90,15 @@ def _duration_faults(key: str, value: int, shortest: int) -> Iterator[OptionFaul
             key, Coded("option-duration-panics", "etcd panics at a negative duration")
         )
     elif value < 0 or key.endswith("compact-hash-check-time"):
-        yield OptionFault(
-            key, Coded("option-duration-not-positive", "etcd needs a duration above 0")
-        )
+        problem = Coded("option-duration-not-positive", "etcd needs a duration above 0")
+        yield OptionFault(key, problem, may_run=not key.endswith("compact-hash-check-time"))
 
 
 def _range_fault(key: str, value: int, allowed: range) -> OptionFault:
     problem = Coded("option-out-of-range", "etcd cannot use {value}", value=value)
     if allowed.stop < _UNBOUNDED:
-        return OptionFault(key, problem, f"write a number from {allowed[0]} to {allowed[-1]}")
+        return OptionFault(
+            key, problem, f"write a number from {allowed[0]} to {allowed[-1]}", may_run=True
+        )
     bound = f"at least {allowed[0]}" if value < allowed[0] else "a lower number"
-    return OptionFault(key, problem, f"delete it, or write {bound}")
+    return OptionFault(key, problem, f"delete it, or write {bound}", may_run=True)

@@ -2,6 +2,7 @@
 
 import json
 import posixpath
+import re
 from collections.abc import Iterator, Sequence
 from typing import Final
 
@@ -56,7 +57,12 @@ def _output_faults(
             "delete it and read the journal, or write [stderr, {data}/etcd.log]",
             data=data,
         )
-        yield OptionFault(_OUTPUTS, problem, fix)
+        yield OptionFault(_OUTPUTS, problem, fix, may_run=True)
+    elif any(re.search("%(?![0-9a-fA-F]{2})", file) for file in files):
+        problem = Coded(
+            "log-file-not-url", "etcd expands no % in a file's name, and may exit at it"
+        )
+        yield OptionFault(_OUTPUTS, problem, "write a name without it", may_run=True)
 
 
 def _is_writable(file: str, data: str) -> bool:
@@ -84,7 +90,10 @@ def _rotation_faults(files: Sequence[str], limits: str | None) -> Iterator[Optio
             " for localtime and compress",
         )
         yield OptionFault(
-            _LIMITS, problem, """write one such as '{"maxsize": 100, "maxbackups": 5}'"""
+            _LIMITS,
+            problem,
+            """write one such as '{"maxsize": 100, "maxbackups": 5}'""",
+            may_run=True,
         )
 
 
@@ -97,6 +106,6 @@ def _are_limits(text: str) -> bool:
     if not (isinstance(limits, dict) and limits):
         return False
     return all(
-        type(value) is _TYPE_OF_LIMIT.get(name.lower()) and value >= 0
+        type(value) is _TYPE_OF_LIMIT.get(name.lower()) and 0 <= value < 2**63
         for name, value in limits.items()
     )

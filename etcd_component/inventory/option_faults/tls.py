@@ -75,7 +75,7 @@ def _find_unusable_list(suites: Sequence[str], *, has_ecdsa_keys: bool) -> Optio
             "it allows only RSA, but the members get certificates with ECDSA keys, so clients with"
             " TLS 1.2 are refused",
         )
-        return OptionFault(_KEY, problem, _ADD_ECDSA, depends_on=(_MAX,))
+        return OptionFault(_KEY, problem, _ADD_ECDSA, may_run=True, depends_on=(_MAX,))
     if {_ECDSA, _RSA}.isdisjoint(suites):
         problem = Coded(
             "cipher-suites-without-http2",
@@ -90,5 +90,5 @@ def _find_unusable_list(suites: Sequence[str], *, has_ecdsa_keys: bool) -> Optio
             "cipher-suites-only-cbc",
             "HTTP/2 forbids all its suites for ECDSA keys, so clients with TLS 1.2 are refused",
         )
-        return OptionFault(_KEY, problem, _ADD_ECDSA, depends_on=(_MAX,))
+        return OptionFault(_KEY, problem, _ADD_ECDSA, may_run=True, depends_on=(_MAX,))
     return None

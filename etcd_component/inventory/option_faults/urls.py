@@ -11,6 +11,7 @@ from etcd_component.inventory.values import format_value
 
 _METRICS: Final = "listen-metrics-urls"
 _URL: Final = re.compile(r"(?i:https?)://(?P<host>\[[^/\s]+\]|[^/:@\s]+):(?P<port>[0-9]{1,9})")
+_UNIX: Final = ("unix:", "unixs:")
 _UNPRIVILEGED_PORTS: Final = range(1024, 65536)
 
 
@@ -18,17 +19,17 @@ def find(config: Config) -> Iterator[OptionFault]:
     """Yield the faults of the listeners for metrics, and of the origins for CORS."""
     for url in _split(config.get(_METRICS)):
         if problem := _listener_problem(url):
-            yield OptionFault(_METRICS, problem, "write a URL such as http://127.0.0.1:2381")
-    origins = _split(config.get("cors"))
-    for origin in origins:
-        if origins != ["*"] and not _URL.fullmatch(origin):
+            fix = "write a URL such as http://127.0.0.1:2381"
+            yield OptionFault(_METRICS, problem, fix, may_run=url.startswith(_UNIX))
+    for origin in _split(config.get("cors")):
+        if config["cors"] != "*" and not _URL.fullmatch(origin):
             problem = Coded(
                 "cors-origin-invalid",
                 "etcd exits, because {origin} is not a URL with a port and without a path",
                 origin=format_value(origin),
             )
             yield OptionFault(
-                "cors", problem, 'write URLs such as https://example.com:8443, or only "*"'
+                "cors", problem, 'write URLs such as https://example.com:8443, or exactly "*"'
             )
 
 
@@ -37,7 +38,7 @@ def _split(urls: str | None) -> list[str]:
 
 
 def _listener_problem(url: str) -> Coded | None:
-    if url.startswith(("unix:", "unixs:")):
+    if url.startswith(_UNIX):
         return Coded(
             "metrics-on-unix-socket",
             "etcd ignores the path of a Unix socket, and cannot write to its working directory",
@@ -60,7 +61,7 @@ def _listener_problem(url: str) -> Coded | None:
 
 def _is_address(host: str) -> bool:
     try:
-        ipaddress.ip_address(host.strip("[]"))
+        address = ipaddress.ip_address(host.strip("[]"))
     except ValueError:
         return host == "localhost"
-    return "%" not in host
+    return "%" not in host and isinstance(address, ipaddress.IPv6Address) == host.startswith("[")

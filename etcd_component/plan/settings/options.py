@@ -18,12 +18,17 @@ def refuse_unworkable(stack: StackPlan) -> Iterator[Message]:
 
     Only warn if a member already has the option with that fault, so that its stack stays
     updatable. An adoption or a recovery also goes on with a new option that etcd merely ignores.
+    A restore into a rebuilt stack has no member to compare with, so it goes on if etcd may start.
     """
     for plan in stack.clusters:
+        is_rebuilt = bool(plan.restore) and not any(
+            record.etcd_config for record in plan.previous.instances.values()
+        )
         for fault, config in _find_declared(plan).items():
-            is_harmless = fault.is_ignored and (
-                bool(plan.cluster.settings.adopt) or recovery.may_be_exempt(stack)
-            )
+            if fault.is_ignored:
+                goes_on = bool(plan.cluster.settings.adopt) or recovery.may_be_exempt(stack)
+            else:
+                goes_on = is_rebuilt and fault.may_run
             yield Message.refusal(
                 plan.place,
                 Text(
@@ -32,7 +37,7 @@ def refuse_unworkable(stack: StackPlan) -> Iterator[Message]:
                     problem=fault.problem,
                 ),
                 by_hand(Action.OTHER, fault.fix or "delete it"),
-                only_warns=is_harmless or _is_installed(plan, fault, config),
+                only_warns=goes_on or _is_installed(plan, fault, config),
             )
 
 

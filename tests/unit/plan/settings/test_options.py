@@ -9,6 +9,7 @@ from etcd_component.advice.text import render_for_arguments
 from etcd_component.etcd_api import minors
 from etcd_component.inventory.building import options
 from etcd_component.inventory.option_faults.search import find_faults
+from etcd_component.model import Restore
 from etcd_component.plan.settings.options import refuse_unworkable
 from etcd_component.render import yaml_text
 from tests.unit.helpers.codes import Code
@@ -82,6 +83,10 @@ def verdicts(state, model):
             )
         ),
         ({METRICS: "http://127.0.0.1:2381,"}, "metrics-url-invalid"),
+        ({METRICS: "http://[127.0.0.1]:2381"}, "metrics-url-invalid"),
+        ({"cors": "* "}, "cors-origin-invalid"),
+        ({"watch-progress-notify-interval": 2**63 - 1}, "option-out-of-range"),
+        (ROTATING | {LIMITS: f'{{"maxsize": {2**63}}}'}, "log-rotation-invalid"),
         ({METRICS: "http://127.0.0.1:1023"}, "metrics-port-privileged"),
         ({METRICS: "http://127.0.0.1:65536"}, "metrics-port-privileged"),
         ({METRICS: "unix:///data/etcd/metrics"}, "metrics-on-unix-socket"),
@@ -122,6 +127,7 @@ def test_an_option_that_cannot_work_has_one_fault(written, code, minor):
 @pytest.mark.parametrize(
     ("written", "minor", "code"),
     [
+        ({LOG: ["/data/etcd/etcd-%Y.log"]}, "3.5", "log-file-not-url"),
         ({"enable-v2": True}, "3.5", "option-api-v2"),
         ({"experimental-enable-v2v3": "/v2"}, "3.5", "option-ignored"),
         ({"v2-deprecation": "not-yet"}, "3.6", "option-choice-unknown"),
@@ -225,3 +231,25 @@ def test_a_recovery_goes_on_with_a_new_option_unless_that_stops_etcd(written, is
     assert [each.is_refusal for each in refuse_unworkable(plan)] == [True]
     recovery = in_run(plan, has_recovery=True)
     assert [each.is_refusal for each in refuse_unworkable(recovery)] == [is_refused]
+
+
+@pytest.mark.parametrize(
+    ("written", "is_refused"),
+    [
+        ({SUITES: [RSA]}, False),
+        ({SUITES: [RSA, CBC]}, False),
+        ({"bcrypt-cost": 3}, False),
+        ({"corrupt-check-time": 3600}, False),
+        ({"backend-batch-interval": -1}, False),
+        ({"memory-mlock": True}, False),
+        ({"host-whitelist": "a"}, False),
+        ({LOG: ["/var/tmp/etcd.log"]}, False),
+        (ROTATING | {LIMITS: '{"max_size": 1}'}, False),
+        ({METRICS: "unix:///data/etcd/metrics"}, False),
+        (NO_HTTP2, True),
+        ({"compact-hash-check-time": 0}, True),
+    ],
+)
+def test_a_restore_into_a_rebuilt_stack_keeps_the_options_with_which_etcd_runs(written, is_refused):
+    assert verdicts(NEW, declared(written)) == [True]
+    assert verdicts(NEW, declared(written, restore=Restore(1, backup="latest"))) == [is_refused]
