@@ -43,6 +43,11 @@ def test_no_edit_that_would_cut_patroni_off_reaches_a_member(pair, project, conn
     saved = etcdctl.run("snapshot", "save", str(snapshot), ETCDCTL_ENDPOINTS=etcdctl.endpoints[0])
     assert saved.returncode == 0, saved.stderr
     with same_primary(pair):
+        config = stack.config
+        stack.edit(etcd_options={"cipher-suites": ["TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"]})
+        assert_refused(stack.preview(check=False), "etcd exits, because HTTP/2 needs")
+        stack.write(config)
+
         refused(stack, "refuses its transactions", etcd_options={"max-txn-ops": 1})
         restore = {"from": str(snapshot), "number": 1}
         refused(stack, "demotes its primary unless it is paused", etcd_restore=restore)
