@@ -29,8 +29,8 @@ def build(
     `outputs` holds the outputs of the cluster's Commands after the update, by logical name. Pulumi
     deletes resources after the program has ended, and `is_over` puts those deletions in the past
     tense. `is_whole` is false for a partial update, as with `--target`, which may have skipped the
-    certificates. `deletes` is false if the deletions were prevented, and the summary then omits
-    them.
+    certificates and the deletions. `deletes` is false if the deletions were prevented, and the
+    summary then omits them.
     """
     previous, cluster = plan.previous, plan.cluster
     ran = run_results.read(previous, cluster, outputs)
@@ -43,7 +43,7 @@ def build(
         *_describe_resumed_joins(plan, ran.joins),
         *_describe_restarts(cluster, ran.rollouts),
         *([_NOSPACE_ENDED] if ran.has_ended_nospace else ()),
-        *(_describe_removals(plan, is_over=is_over) if deletes else ()),
+        *(_describe_removals(plan, is_over=is_over, is_whole=is_whole) if deletes else ()),
     ]
     return f"Done in cluster {cluster.name}: {'; '.join(parts)}." if parts else ""
 
@@ -54,8 +54,10 @@ def _describe_lost(plan: ClusterPlan, outputs: Mapping[str, str | None]) -> Iter
         yield f"{join_words(names)} {'were' if names[1:] else 'was'} removed as lost"
 
 
-def _describe_removals(plan: ClusterPlan, *, is_over: bool) -> Iterator[str]:
+def _describe_removals(plan: ClusterPlan, *, is_over: bool, is_whole: bool) -> Iterator[str]:
     previous, cluster = plan.previous, plan.cluster
+    # Pulumi also skips a targeted deletion if a resource that is left out depends on it.
+    when = "at the end" if is_whole else "at the end, unless --target or --exclude skips that"
     declared = {instance.name for instance in cluster.instances}
     # Skip a recorded member whose address is now declared under another `etcd_seq`. Its machine did
     # not hold the recorded member, so no member leaves.
@@ -66,7 +68,7 @@ def _describe_removals(plan: ClusterPlan, *, is_over: bool) -> Iterator[str]:
         if each.name not in declared and each.address not in used
     ]
     if gone := [each.name for each in undeclared if not each.stays_member]:
-        later = f"{'leave' if gone[1:] else 'leaves'} at the end"
+        later = f"{'leave' if gone[1:] else 'leaves'} {when}"
         yield f"{join_words(gone)} {'left' if is_over else later}"
     if kept := [each.name for each in undeclared if each.stays_member]:
         yield f"{join_words(kept)} did not leave (retain_on_delete)"
@@ -75,7 +77,7 @@ def _describe_removals(plan: ClusterPlan, *, is_over: bool) -> Iterator[str]:
     held = plan.delivery.hold.roles
     if logins := [str(e) for e in plan.access.removed if e.kind == "user" or e.name not in held]:
         was, will = ("were", "are") if logins[1:] else ("was", "is")
-        yield join_words(logins) + (f" {was} removed" if is_over else f" {will} removed at the end")
+        yield join_words(logins) + (f" {was} removed" if is_over else f" {will} removed {when}")
 
 
 def _describe_new_ca(plan: ClusterPlan, rollouts: _Results) -> Iterator[str]:

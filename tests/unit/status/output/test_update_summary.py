@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.model import Restore
+from etcd_component.model import Restore, User
 from etcd_component.shared.protocol.result import NOSPACE_ENDED, Result
 from etcd_component.state import results
 from etcd_component.state.last_update import LastUpdate, RecordedCommand
@@ -142,6 +142,14 @@ def test_a_removal_alone_is_reported_before_and_after_the_deletions():
     plan = plan_of(state_after(recorded(cluster(3))), cluster(2))
     assert build(plan, {}) == "Done in cluster etcd: etcd-3 leaves at the end."
     assert build(plan, {}, is_over=True) == "Done in cluster etcd: etcd-3 left."
+
+
+def test_a_partial_update_promises_no_deletion():
+    previous = state_after(recorded(cluster(3, users=(User("app", (), "a password"),))))
+    condition = "at the end, unless --target or --exclude skips that"
+    assert build(plan_of(previous, cluster(2)), {}, is_whole=False) == (
+        f"Done in cluster etcd: etcd-3 leaves {condition}; user app is removed {condition}."
+    )
 
 
 def test_a_lost_member_is_reported_by_the_update_that_removes_it():
