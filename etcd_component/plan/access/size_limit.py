@@ -45,5 +45,5 @@ def refuse_too_many(plan: ClusterPlan) -> Iterator[Message]:
             kind=kind,
             limit=MAX_DECLARED,
         )
-        fix = "declare fewer, or move some to a cluster in another stack"
+        fix = "declare fewer, or declare the new ones for a cluster in another stack"
         yield Message.refusal(plan.place, text, by_hand(Action.UNDO_EDIT, fix))

@@ -36,7 +36,7 @@ def test_a_client_counts_and_the_user_of_a_timer_does_not():
     (refusal,) = refused(after(1, users=users(2)), cluster(1, users=users(2), clients=(CLIENT,)))
     assert str(refusal).endswith(
         "it would have 3 users, with those of its clients, and the limit is 2; declare fewer, or"
-        " move some to a cluster in another stack"
+        " declare the new ones for a cluster in another stack"
     )
 
 
