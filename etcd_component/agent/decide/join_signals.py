@@ -25,6 +25,8 @@ _PATIENCE = {FAILED: 3.0, WORKING: 30.0}
 After `FAILED`, another step may have waited for the node's lock, and try again. A step that ends
 without that signal was killed or cut off.
 """
+_OUTAGE = 10.0
+"""Seconds without a reading that restart the patience, as signals may have been lost too."""
 
 
 def sender_at(peer_url: str) -> str:
@@ -39,6 +41,7 @@ class Signals:
         """Start without observations."""
         self._counts: dict[str, Counts] = {}
         self._last: dict[str, tuple[str, float]] = {}
+        self._noted = 0.0
 
     def start_from(self, voter: str, counts: Counts) -> None:
         """Keep a voter's counts for comparison, if they are its first. Any thread may call this."""
@@ -46,6 +49,9 @@ class Signals:
 
     def note(self, voter: str, counts: Counts, now: float) -> None:
         """Note the counters that have risen since the voter's previous counts."""
+        if now - self._noted > _OUTAGE:
+            self._last = {sender: (signal, now) for sender, (signal, _) in self._last.items()}
+        self._noted = now
         before, self._counts[voter] = self._counts.get(voter, counts), counts
         # If both counters of a sender have risen, the failure counts until its next signal.
         for signal in (WORKING, FAILED):

@@ -106,6 +106,14 @@ def test_voters_that_restart_or_give_no_metrics_cause_no_failure(etcd, join):
     assert join().member == "joined"
 
 
+def test_the_other_step_gets_time_to_signal_again_after_an_outage_of_the_voters(etcd, join):
+    send(etcd, "working", 10, 65)
+    etcd.at(15, lambda: etcd.fail("/metrics"))
+    etcd.at(60, lambda: etcd.answer("/metrics", None))
+    promote(etcd, 70)
+    assert join().member == "joined"
+
+
 def test_a_join_that_is_too_slow_is_not_blamed_on_the_waiting_node(etcd, join):
     send(etcd, "working", *range(5, 110, 10))
     with pytest.raises(OnlyWaited, match=r"cannot (re)?join"):
