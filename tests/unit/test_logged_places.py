@@ -26,6 +26,7 @@ WITHOUT_LOG = (
     *("model/", "manual/", "plan/", "preview/", "render/"),  # They only compute.
     *("command_lines/", "text/", "toolchain/"),
     *("inventory/checks/", "inventory/schema/", "inventory/values/", "state/values.py"),
+    "inventory/option_faults/",  # An error of parsing is the fault that they report.
     *("debug_log/", "cli/verbose.py", "cli/terminal.py", "cli/progress.py"),  # They print the log.
     "cli/prompts/askpass.py",  # It polls with a timeout.
 )

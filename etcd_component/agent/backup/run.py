@@ -471,9 +471,8 @@ class BackupJob:
             return False
         except NotRestorable as error:
             # The target has returned the very bytes that it got, so the snapshot is at fault.
-            self._fail_by_itself(
-                [target.name], Refusal(f"its snapshot cannot be restored: {error}")
-            )
+            reason = Text("its snapshot cannot be restored: {error}", error=error)
+            self._fail_by_itself([target.name], Refusal(reason))
             return False
         except (Refusal, OSError) as error:
             self._fail_by_itself([target.name], error)

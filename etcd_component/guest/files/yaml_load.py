@@ -80,7 +80,7 @@ def document(text: str, name: object) -> Any:
 def describe_slip(text: str, name: object) -> str:
     """Describe a paste mistake or a merge conflict in a file, with the fix; empty if none."""
     slip = pasted_text.find_in_yaml(text)
-    return f"{name} has {slip.what} in line {slip.line}. Fix: {slip.fix}" if slip else ""
+    return f"{name} has {slip.what} in line {slip.line}. Fix: {slip.correction}" if slip else ""
 
 
 def _cause(error: Exception) -> tuple[str, str] | None:

@@ -40,7 +40,7 @@ def _find_invalid(found: ProgramConfiguration) -> Iterator[str]:
     }
     for key, (is_valid, expected) in rules.items():
         if slip := pasted_text.find_in_value(str(found.values.get(key))):
-            yield f"{found.locate(key)} has {slip.what}. Fix: {slip.fix}"
+            yield f"{found.locate(key)} has {slip.what}. Fix: {slip.correction}"
         elif key in found.values and not is_valid(str(found.values[key])):
             state = "an empty" if found.values[key] == "" else "an invalid"
             yield (

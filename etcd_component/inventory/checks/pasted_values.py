@@ -58,8 +58,13 @@ def report(
     """Add a slip as an error, or as a warning."""
     if only_warns:
         diagnostics.warn(
-            f"{location}: {slip.problem}, and is used as it is. Unless something relies on that,"
-            f" {slip.fix}"
+            Text(
+                "{location}: {problem}, and is used as it is. Unless something relies on that,"
+                " {fix}",
+                location=location,
+                problem=slip.problem,
+                fix=slip.fix,
+            )
         )
     else:
         diagnostics.errors.append(slip.at(location))

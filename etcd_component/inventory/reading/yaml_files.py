@@ -92,7 +92,7 @@ def parse_mapping(
 def _damage_error(path: Path, content: str) -> InvalidInventory | None:
     """Return an error for a merge conflict or a paste mistake, which the parser would not name."""
     slip = pasted_text.find_in_yaml(content)
-    return file_error(path, f"it has {slip.what}", slip.fix, slip.line) if slip else None
+    return file_error(path, f"it has {slip.what}", slip.correction, slip.line) if slip else None
 
 
 def syntax_error(path: Path, content: str, error: yaml.YAMLError) -> InvalidInventory:

@@ -20,7 +20,7 @@ def require_printable(text: str) -> None:
 def find_pasted(text: str) -> InvalidValue | None:
     """Return the error for a typographic or invisible character, which pasted text may have."""
     slip = pasted_text.find_in_value(text)
-    return InvalidValue(f"it has {slip.what}", slip.fix) if slip else None
+    return InvalidValue(f"it has {slip.what}", slip.correction) if slip else None
 
 
 def find_slip(text: str) -> InvalidValue | None:

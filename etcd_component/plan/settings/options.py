@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.advice.text import Text, parameter
+from etcd_component.advice.text import parameter
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.option_faults.fault import Config, OptionFault
 from etcd_component.inventory.option_faults.search import find_faults
@@ -31,14 +32,15 @@ def refuse_unworkable(stack: StackPlan) -> Iterator[Message]:
                 goes_on = is_rebuilt and fault.may_run
             yield Message.refusal(
                 plan.place,
-                Text(
-                    "{option}: {problem}",
-                    option=parameter(f"etcd_options.{fault.key}"),
-                    problem=fault.problem,
-                ),
+                _describe(fault),
                 by_hand(Action.OTHER, fault.fix or "delete it"),
                 only_warns=goes_on or _is_installed(plan, fault, config),
             )
+
+
+def _describe(fault: OptionFault) -> Coded:
+    option = parameter(f"etcd_options.{fault.key}")
+    return Coded(fault.problem.code, "{option}: {problem}", option=option, problem=fault.problem)
 
 
 def _find_declared(plan: ClusterPlan) -> dict[OptionFault, Config]:

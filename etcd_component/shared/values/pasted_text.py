@@ -28,7 +28,7 @@ class Slip(NamedTuple):
 
     what: str
     """A noun phrase, which follows "it has"."""
-    fix: str
+    correction: str
     line: int = 0
 
 

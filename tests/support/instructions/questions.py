@@ -136,7 +136,7 @@ ANSWERS = {
     "sizing/how-many-members-you-need": ["how many failures can the cluster tolerate"],
     "sizing/the-leaders-zone": ["keep the leader in the main datacenter"],
     "sizing/zones": ["two datacenters", "spread members over availability zones"],
-    "split-brain/end-the-split-brain": ["two leaders at the same time"],
+    "split-brain": ["two leaders at the same time"],
     "state/locks": ["stack is locked"],
     "state/run-updates-in-a-ci-pipeline": ["run it from github actions"],
     "troubleshooting/a-client-cannot-connect": [

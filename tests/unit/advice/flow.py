@@ -27,6 +27,7 @@ class Flow:
     def __init__(self, trees):
         """`trees` are the modules by their dotted names."""
         self._names, self._origins, self._arguments, self._texts = {}, {}, {}, {_OWN_TEXT}
+        self._never_texts = set()
         nodes = {module: [*_scoped(tree, "")] for module, tree in trees.items()}
         for module in trees:
             self._declare(module, nodes[module])
@@ -37,6 +38,7 @@ class Flow:
             for node, scope in nodes[module]
             if not isinstance(node, (ast.Name, ast.Attribute))
             for key, value in self._bindings(node, module, scope)
+            if key not in self._never_texts
         ]
         while found := {key for key, sources in bindings if sources & self._texts} - self._texts:
             self._texts |= found
@@ -89,6 +91,9 @@ class Flow:
                     self._texts.add((module, scope, node.name))
             elif isinstance(node, ast.arg):
                 names.add((scope, node.arg))
+                # mypy proves that its callers pass no refusal, even from a handler of both.
+                if node.annotation and ast.unparse(node.annotation) == "OSError":
+                    self._never_texts.add((module, scope, node.arg))
             elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
                 names.add((scope, node.id))
 

@@ -158,7 +158,7 @@ def verify(
                 with progress.show(f"Verifying the newest backup in {name}"):
                     terminal.show(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})")
             except (LocalError, WorkstationError) as error:
-                errors.append(f"{chosen.name}: {error}")
+                errors.append(Text("{name}: {error}", name=chosen.name, error=error))
             except OSError as error:
                 reason = local_faults.describe(error, Path(gettempdir()))
                 errors.append(f"{chosen.name}: this machine cannot verify a backup: {reason}")
