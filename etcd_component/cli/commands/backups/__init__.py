@@ -133,7 +133,8 @@ def verify(
     with the key derived from the passphrase. Raises ReportedError at the end, if any backup has
     failed.
     """
-    errors, source = [], Stack(stack, **flags)
+    errors: list[str] = []
+    source = Stack(stack, **flags)
     access, clusters = (
         S3Access(s3_credentials, use_proxy),
         _find_clusters_with_backups(source, cluster),
