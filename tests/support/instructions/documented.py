@@ -144,7 +144,7 @@ def migration_of_vip_manager(subnet: str) -> list[str]:
 
 def after_a_refused_replacement() -> list[str]:
     """The words of the command that repairs the state, without the stack."""
-    (step,) = steps(_text("contributing/guards.md#partial-updates"))
+    (step,) = steps(_text("reference/component.md#partial-updates"))
     return step.command.replace("--stack prod", "").split()
 
 
