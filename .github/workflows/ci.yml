@@ -6,7 +6,7 @@ on:
   pull_request:
   schedule:
     - cron: "17 3 * * 1" # a new release of Pulumi or Debian can break what did not change
-  workflow_dispatch: # before a release: see CONTRIBUTING.md
+  workflow_dispatch: # before a release: see docs/contributing/recipes.md
 
 permissions:
   contents: read

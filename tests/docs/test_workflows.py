@@ -37,8 +37,7 @@ def test_it_downloads_the_default_release(monkeypatch, tmp_path):
 def test_it_can_be_started_by_hand_as_the_steps_of_a_release_demand():
     # YAML 1.1 reads the key `on` as a boolean.
     assert "workflow_dispatch" in yaml.safe_load(WORKFLOW.read_text())[True]
-    for page in ("CONTRIBUTING.md", "docs/contributing/recipes.md"):
-        assert "`official-pulumi`" in (ROOT / page).read_text(), page
+    assert "`official-pulumi`" in (ROOT / "docs/contributing/recipes.md").read_text()
 
 
 def test_nothing_names_a_release_of_debian_that_is_leaving_the_mirrors():
