@@ -1,6 +1,7 @@
 """Convert an exported state from one SSH transport to the other: built-in or OpenSSH.
 
-The conversion performs no I/O. The state's secrets must be plain text.
+The conversion performs no I/O. The state's secrets must be plain text. The recorded paths of
+uploads stay, although they may be in another home; the next change of a claim uploads the agent.
 """
 
 import ipaddress

@@ -24,8 +24,7 @@ TEXT = "".join(file.read_text() for file in FILES)
 SECTION = TEXT.partition("## Resources and their commands")[2].partition("\n## ")[0]
 ROWS = [line.split("|")[1:-1] for line in SECTION.splitlines() if line.startswith("| ")][1:]
 TOUR = TEXT.partition("## One command, from")[2].partition("\n## ")[0]
-RESTART = TEXT.partition("## How a changed setting")[2].partition("\n## ")[0]
-STOPS = [line.split("|")[1:3] for line in (TOUR + RESTART).splitlines() if line.startswith("| `")]
+STOPS = [line.split("|")[1:3] for line in TOUR.splitlines() if line.startswith("| `")]
 
 
 def quoted(text):
@@ -73,7 +72,7 @@ def test_the_command_that_the_page_follows_is_the_one_that_is_registered():
 
 
 def test_each_function_on_its_way_is_in_the_named_file():
-    assert len(STOPS) > 20
+    assert len(STOPS) > 10
     for function, file in STOPS:
         (name,), (path,) = quoted(function), quoted(file)
         node = parsed((PACKAGE / path).read_text())

@@ -1,4 +1,9 @@
-"""The new login for each machine in the state, after a switch of the SSH client (the transport)."""
+"""The new login for each machine in the state, after a switch of the SSH client (the transport).
+
+The command cannot read a program's arguments, so it leaves user and port to the person's SSH
+configuration where that gives the same. If the program names those values, a step keeps its
+converted login until it runs anyway.
+"""
 
 import os
 from dataclasses import dataclass, replace
