@@ -64,7 +64,7 @@ def test_an_added_package_validates_and_previews(stack):
     assert "1. archiveUrl: it is a secret" in refused.text, refused.text
     assert "t0ken" not in refused.text
 
-    # As release 0.3 allowed: any spelling of an enum, and a known output for a plain property.
+    # Any spelling of an enum is accepted, and so is a known output for a plain property.
     loose = {"logLevel": "WARN", "drift": {"fn::secret": True}}
     hosts = ["${machine.stdout}", {"address": "${machine.stdout}", "sshUser": "dba"}]
     loose["clients"] = {"pg": {"kind": "patroni", "prefix": "/pg/", "hosts": hosts}}

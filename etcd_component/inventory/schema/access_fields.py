@@ -17,7 +17,7 @@ _KIND: Final = choice(*get_args(Kind))
 
 
 def _read_kind(value: Any) -> Any:
-    # The usual error lists all kinds, and would leave the user of release 0.1 to guess.
+    # The usual error lists all kinds, and would not say which one replaces this name.
     if value == "plain":
         raise InvalidValue("this kind was renamed", "write generic")
     return _KIND.read(value)

@@ -1,6 +1,7 @@
 """The format of a member in the output of `etcd-node space`.
 
-Do not add fields: earlier releases fail on a field that they do not know.
+Do not add fields: `decode_member` fails on an unknown one, and the installed agent may be of
+another release than the program that reads its output.
 """
 
 from __future__ import annotations
