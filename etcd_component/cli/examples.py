@@ -46,7 +46,7 @@ EXAMPLES: Final = {
         "etcd-cluster relogin prod --ssh-user ops --ssh-key ~/.ssh/ops", "openssh/ssh-logins"),
     "switch-transport": Example(
         "etcd-cluster switch-transport prod", "openssh/switch-the-transport"),
-    "migrate": Example("etcd-cluster migrate prod", "upgrading"),
+    "migrate": Example("etcd-cluster migrate prod", "changelog/migrate-a-stack-of-01"),
     "recover": Example("etcd-cluster recover prod", "state/locks"),
     "removal": Example("etcd-cluster removal prod", "destroy"),
     "destroy": Example("etcd-cluster destroy staging", "destroy"),

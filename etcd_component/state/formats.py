@@ -50,12 +50,12 @@ def require_known(deployment: Mapping[str, Any]) -> None:
     if not unknown:
         return
     problem = f"it has format {unknown[0]}, and this release reads only {join_words(_KNOWN)}"
-    fix = "run this stack with the release that wrote it: see `etcd-cluster help upgrading`"
+    fix = "run this stack with the release that wrote it: see `etcd-cluster help upgrading/formats`"
     if unknown == [_FIRST]:
         problem = f"it has format {_FIRST}"
         fix = Text(
             "convert it with {etcd-cluster:migrate}, then run {pulumi:up}: see"
-            " `etcd-cluster help upgrading`"
+            " `etcd-cluster help changelog/migrate-a-stack-of-01`"
         )
     raise UnknownFormat([ConfigurationError("the stack's state", problem, fix)])
 

@@ -18,12 +18,11 @@ from tests.unit.helpers.source_code import parsed, walk
 
 LISTS = tomllib.loads(Path(__file__).with_name("foreign_quotes.toml").read_text())
 FOREIGN = {quote for quotes in LISTS["quotes"].values() for quote in quotes}
-# The others are for contributors, or quote former releases.
+# The others are for contributors, and the changelog quotes former releases.
 CURRENT = [
     page
     for page in PAGES
-    if not {"contributing", "CONTRIBUTING.md", "CHANGELOG.md", "upgrading.md"}
-    & {*page.relative_to(ROOT).parts}
+    if not {"contributing", "CONTRIBUTING.md", "CHANGELOG.md"} & {*page.relative_to(ROOT).parts}
 ]
 CODE = re.compile(
     rf"(?:{'|'.join(LISTS['programs'])}) "

@@ -108,10 +108,10 @@ def _require_known(directory: Path, found: str) -> None:
         refuse(
             f"{directory} has format {found}; no changes were made. In the stack that created it,"
             " run `etcd-cluster migrate` and then `pulumi up`, which converts this machine: see"
-            " `etcd-cluster help upgrading`"
+            " `etcd-cluster help changelog/migrate-a-stack-of-01`"
         )
     refuse(
         f"{directory} has format {found}, and this release reads only {' and '.join(_KNOWN)}; no"
         " changes were made. Manage this machine with the release that wrote it, or use another"
-        " machine: see `etcd-cluster help upgrading`"
+        " machine: see `etcd-cluster help upgrading/formats`"
     )
