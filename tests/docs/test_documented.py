@@ -92,8 +92,8 @@ def test_each_check_has_a_name_of_its_own_and_an_output():
 
 def test_the_tour_of_the_lab():
     todo = documented.tour_of_the_lab(SUBNET)
-    assert outline(todo) == "up stack> edit preview>"
-    assert [step.command for step in todo[:2]] == ["pulumi up", "pulumi stack output endpoints"]
+    assert outline(todo) == "lab-up eval up stack> edit preview>"
+    assert [step.command for step in todo[2:4]] == ["pulumi up", "pulumi stack output endpoints"]
 
 
 def test_the_quickstart_and_the_tasks():

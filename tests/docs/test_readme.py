@@ -127,14 +127,21 @@ def test_the_quickstart_has_four_commands_and_the_last_task_removes_the_stack() 
 README = (ROOT / "README.md").read_text()
 
 
-def test_the_first_screen_has_the_stack_three_and_then_the_two_commands(context):
-    screen = "\n".join(README.splitlines()[:45])
-    shown, _, _, commands = re.findall(r"```\w+\n(.*?)```", screen, re.DOTALL)
+def test_the_first_screen_has_the_commands_to_install_run_and_test():
+    screen = "\n".join(README.splitlines()[:32])
+    lab, own_machines = re.findall(r"```\w+\n(.*?)```", screen, re.DOTALL)
+    assert lab == "make up\nmake test\n"
+    assert "`uv run pytest`" in screen
+    install, *_, up = own_machines.splitlines()
+    assert (install, up) == ("uv tool install .", "etcd-cluster up")
+
+
+def test_the_stack_file_is_that_of_the_lab(context):
+    shown = re.findall(r"```yaml\n(.*?)```", README, re.DOTALL)[0]
     config = yaml.safe_load(shown)["config"]
     assert config == yaml.safe_load(lab_stack_text("three", "10.10.10"))["config"]
     (cluster,), warnings = load_clusters(config["etcd:inventory"], context=context)
     assert (len(cluster.instances), warnings) == (3, ())
-    assert commands == "make up\nmake test\n"
 
 
 def test_the_figures_of_the_readme_are_those_of_one_benchmark() -> None:

@@ -20,12 +20,11 @@ UP = [("Enter your passphrase", PASSPHRASE), ("perform this update?", "yes")]
 
 
 @pytest.mark.core
-def test_the_first_screen_and_the_preview_print_the_documented_output(lab, tmp_path):
+def test_the_stack_file_and_the_preview_print_the_documented_output(lab, tmp_path):
     name, subnet = f"{lab.naming.name[:7]}t", lab.naming.subnet.replace("10.10.", "10.13.")
-    enter = [Step("make lab-up"), Step('eval "$(make -s env)"')]
     with clone_with_lab(tmp_path / "checkout", name, subnet) as environment:
         unasked = environment | {"PULUMI_SKIP_CONFIRMATIONS": "true"}
-        follow([*enter, *documented.tour_of_the_lab(subnet)], tmp_path / "checkout", unasked)
+        follow(documented.tour_of_the_lab(subnet), tmp_path / "checkout", unasked)
 
 
 @pytest.mark.parametrize(

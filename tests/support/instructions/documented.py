@@ -93,7 +93,8 @@ def checks() -> dict[str, Check]:
 
 def tour_of_the_lab(subnet: str) -> list[Step]:
     """The steps of the README on the stack `three`, for a subnet such as `10.10.20`."""
-    return _steps_in(subnet, _text("../README.md#top") + _text("../README.md#preview-a-change"))
+    sections = ("a-cluster-is-a-stack-file", "preview-a-change")
+    return _steps_in(subnet, "".join(_text(f"../README.md#{each}") for each in sections))
 
 
 def quickstart_and_tasks(subnet: str, without: tuple[str, ...] = ()) -> list[Step]:
