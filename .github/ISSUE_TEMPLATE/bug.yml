@@ -5,7 +5,7 @@ body:
   - type: markdown
     attributes:
       value: |
-        Report a vulnerability in private instead, as described in SECURITY.md.
+        Do not describe a vulnerability here, because others can read issues.
         Answers may already be in docs/emergencies/troubleshooting.md.
   - type: textarea
     id: problem
