@@ -1,4 +1,4 @@
-"""An etcd cluster for Patroni in three zones of AWS: see docs/programs/clouds.md.
+"""An etcd cluster for Patroni in three zones of AWS: see README.md.
 
 This program never ran against AWS. It is only type-checked and run under mocks.
 """

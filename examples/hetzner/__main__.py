@@ -1,4 +1,4 @@
-"""An etcd cluster for Patroni in three locations of Hetzner: see docs/programs/clouds.md.
+"""An etcd cluster for Patroni in three locations of Hetzner: see README.md.
 
 This program never ran against Hetzner. It is only type-checked and run under mocks.
 """
