@@ -4,6 +4,9 @@ The launcher is the shell script around `ssh` that runs a step, which is one com
 Unless a destroy runs its `delete` command, a step runs only while the Pulumi program runs. The
 program can therefore write the launcher into the user's private directory, and the step records
 only the stub. The file is named by its hash, so that different releases can run at the same time.
+
+A step that a destroy runs records the whole launcher, because a plain `pulumi destroy` has only the
+state. Pulumi stores each script twice, so these copies make up most of a state.
 """
 
 import hashlib

@@ -1,6 +1,9 @@
 """The command `switch-transport`: converts the state to another SSH client.
 
 It rewrites the Pulumi resources that run commands on machines (the steps), and runs none of them.
+So if the login is not root, the former copy of the agent stays in `.etcd-node` in the former home:
+that user's, or root's after a switch back. After a switch to OpenSSH, the only private SSH keys in
+the state are the `privateKeyOpenssh` forms of keys that Pulumi has generated for the cluster.
 """
 
 from collections.abc import Mapping
