@@ -80,7 +80,9 @@ def test_each_marked_block_is_run_once():
         ),
     ]
     # tests/scripts/test_teams.py runs the first two pages. The third has a test below.
-    others = [p for p in pages.by_path().values() if p.topic not in {"sizing", "state", "component"}]
+    others = [
+        p for p in pages.by_path().values() if p.topic not in {"sizing", "state", "component"}
+    ]
     marked = [step for page in others for step in steps(page.text)]
     assert sorted(run, key=repr) == sorted(marked, key=repr), "add its section to TASKS"
 
