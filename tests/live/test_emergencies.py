@@ -31,7 +31,8 @@ def replace_the_third_machine(nodes, stack, run):
         hosts[nodes.address(2)] |= LOST
         hosts[nodes.address(3)] = {"etcd_seq": 4}
         stack.write(config)
-        print(stack.action("up", "--yes", "--skip-preview"))
+        print(replaced := stack.action("up", "--yes", "--skip-preview"))
+        assert "PostgreSQL cluster main has the primary " in replaced
         del hosts[nodes.address(2)]
         stack.write(config)
         stack.up()

@@ -164,6 +164,7 @@ def test_the_fix_under_nospace_begins_with_a_wrong_login(pair, project, connect,
             "only the defragmentation",
             lambda: read_status(stack.patient).cluster["fix"] == [defrag],
         )
-        print(in_project(stack, defrag["line"]))
+        cured = " ".join(in_project(stack, defrag["line"]).split())
+        assert f"PostgreSQL cluster main has the primary {pair.leader}." in cured
         assert not any(each in before for each in processes(pair.lab, 3))
     assert_status_is_healthy(stack)

@@ -145,6 +145,8 @@ def test_no_replica_wins_over_a_demoted_primary_on_a_new_machine(
     printed = restore(stack)
     assert_all_wait(pair, connect(stack))
     assert_named(*printed)
+    # The snapshot has the leader's key.
+    assert "has NO PRIMARY, unless one still runs without etcd: its election is held" in printed[1]
     assert_status_names_the_hold(stack)
 
     nodes.heal(replica)
@@ -242,6 +244,8 @@ def test_an_outdated_survivor_beside_a_learner_lets_no_replica_win(
     client = connect(stack)
     assert_all_wait(pair, client)
     assert_named(*printed)
+    # The snapshot has the leader's key.
+    assert "has NO PRIMARY, unless one still runs without etcd: its election is held" in printed[1]
     assert_status_names_the_hold(stack)
 
     nodes.heal(replica)

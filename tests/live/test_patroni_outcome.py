@@ -66,7 +66,8 @@ def test_only_an_update_that_has_touched_something_waits(project, pair, connect,
             stack.edit(etcd_snapshot_count=20000, etcd_accept_demotion=["main"])
             said = words(stack.pulumi("up", "--yes"))
             assert said.index("gets no new files for now") < said.index(SAME)
-        assert SAME in story.up(etcd_repair=1, etcd_accept_demotion=[])
+        repaired = story.up(etcd_repair=1, etcd_accept_demotion=[])
+        assert f"main has the primary {pair.leader}, as before." in repaired
         stack.write(stack.config | {"sshTransport": "openssh"})
         stack.action("switch-transport")
         story.up()

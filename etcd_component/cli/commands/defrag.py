@@ -121,6 +121,10 @@ class _Sweep:
         # node's report about it.
         if not self._has_seen_alarm:
             terminal.show("the alarm NOSPACE is not raised")
+            return
+        text, is_warning = self._patroni.describe_recovery()
+        if text:
+            terminal.show("warning: " + text if is_warning else text)
 
     def _survey(self) -> _Survey:
         """Return the members as the first node that answers sees them.

@@ -30,9 +30,11 @@ from etcd_component.shared.patroni import learners
 from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.patroni.search import KUBERNETES
-from etcd_component.status.collect import scopes, servers
+from etcd_component.ssh import Login
+from etcd_component.status.collect import leaders, scopes, servers
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.servers import HostedClient, ServerReports
+from etcd_component.status.output.recovery import describe_primaries
 from etcd_component.text.words import join_words
 
 _WITH_SPARE_VOTER = 3
@@ -110,13 +112,31 @@ class PatroniCheck:
         ]
         return Assessment(dangers, [*map(_name, unseen)], keys.write_obstacle)
 
+    def describe_recovery(self) -> tuple[str, bool]:
+        """Say whether each scope has a primary now, and whether that is a warning.
+
+        The text is empty if no Patroni uses the cluster.
+        """
+        if self._is_unused:
+            return "", False
+        cluster = self._cluster
+        # The keys were last read during the alarm, so they do not show the former primaries.
+        before = ScopesReading(self._scopes, is_stale=True)
+        expected = scopes.declared_prefixes(cluster)
+        after, stopped = leaders.read_again(before, cluster, self._logins(), expected, waits=True)
+        return describe_primaries(
+            cluster.name, before, after, stopped or (), expects_patroni=bool(self._declared)
+        )
+
+    def _logins(self) -> dict[str, Login]:
+        return {e.name: self._stack.login(e.login) for e in self._cluster.members if e.login}
+
     def _is_accepted(self, prefix: str) -> bool:
         return is_accepted(prefix, self.accepted)
 
     def _read_keys(self, *, has_learner: bool) -> PatroniView:
         cluster = self._cluster
-        logins = {e.name: self._stack.login(e.login) for e in cluster.members if e.login}
-        with scopes.ScopeReader(cluster, logins) as reader:
+        with scopes.ScopeReader(cluster, self._logins()) as reader:
             keys = PatroniView(reader.read(scopes.declared_prefixes(cluster), leases=False))
             if not keys.reading.scopes:
                 return keys

@@ -6,13 +6,14 @@ for Patroni to renew them.
 
 An update that is no recovery fails if a scope has lost or changed its primary. It fails only after
 the deletions, because Pulumi would otherwise skip them, and removed users would stay valid.
+
+An update that may be a recovery names the primary of each scope, also if there were no keys before.
 """
 
 import asyncio
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -21,18 +22,16 @@ import pulumi
 from etcd_component.advice.message import FAILS_WHEN_APPLIED, Rank
 from etcd_component.advice.text import join
 from etcd_component.model import Cluster
+from etcd_component.plan.restore.held_elections import declared_prefixes
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import interceptor, ordering, run
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.result import PatroniBaseline
-from etcd_component.shared.io import crashes
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.patroni.renewal import find_renewed_members
-from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
-from etcd_component.ssh.errors import WorkstationError
-from etcd_component.status.collect import scopes
+from etcd_component.status.collect import leaders
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.output.primaries import (
+    advise_on_lost_endpoints,
     advise_on_new_voters,
     compare_primaries,
     describe_failure,
@@ -40,11 +39,7 @@ from etcd_component.status.output.primaries import (
     describe_unproven,
     find_lost_primaries,
 )
-
-_PAUSE, _MOST_SECONDS = 1.0, 100.0
-_MOST_RETRY_SECONDS = 30
-_ELECTION_SECONDS = 5.0
-"""How long a failed reading is retried. A member may just have left and caused an election."""
+from etcd_component.status.output.recovery import describe_primaries
 
 
 class _Outcome(NamedTuple):
@@ -56,7 +51,8 @@ class _Outcome(NamedTuple):
     """The names of the scopes for which the update fails."""
 
     def show(self, code: str = "") -> None:
-        display.summary(self.text, Rank.URGENT if self.is_warning else Rank.NOTE, code=code)
+        if self.text:
+            display.summary(self.text, Rank.URGENT if self.is_warning else Rank.NOTE, code=code)
 
 
 class _Comparisons(list[Callable[[], _Outcome]]):
@@ -72,9 +68,10 @@ def report(
 ) -> None:
     """Schedule a comparison of Patroni's scopes before and after the update.
 
-    Nothing is compared if no scope had a member. `credentials` are the CAs, a client's certificate
-    and key, and root's password, as they are after `steps`. The comparison waits for `finished`,
-    which covers the delivery of the clients' files and the leader transfer.
+    If no scope had a member, only a finished recovery reads the keys again. `credentials` are the
+    CAs, a client's certificate and key, and root's password, as they are after `steps`. The
+    comparison waits for `finished`, which covers the delivery of the clients' files and the leader
+    transfer.
     """
     if patroni is None:
         return
@@ -82,7 +79,11 @@ def report(
 
     async def prepare(known: Sequence[Any]) -> Any:
         before = await asyncio.wrap_future(patroni.reading)
-        if not any(each.servers for each in before.scopes):
+        had_members = any(each.servers for each in before.scopes)
+        may_recover = patroni.is_recovery or plan.may_recover
+        expected = plan.restore.known_scopes if plan.restore else declared_prefixes(plan.cluster)
+        may_have_scopes = plan.restore or expected or before.scopes or before.doubt
+        if not (had_members or (may_recover and may_have_scopes and not known[0])):
             if text := describe_unchecked(plan, before):
                 display.summary(text)
             return
@@ -94,9 +95,18 @@ def report(
 
         def compare() -> _Outcome:
             waits = bool(known[0]) or current.may_affect_clients(plan)
-            after, stopped = _read_again(before, updated, waits=waits)
-            text, is_warning = compare_primaries(updated.name, before, after, stopped)
-            if is_package and not is_warning and plan.deletes_instances:
+            after, stopped = leaders.read_again(
+                before, updated, {}, expected, waits=waits or not had_members
+            )
+            if may_recover and stopped is not None:
+                text, is_warning = describe_primaries(
+                    updated.name, before, after, stopped, expects_patroni=bool(expected)
+                )
+            else:
+                text, is_warning = compare_primaries(updated.name, before, after, stopped)
+            if is_warning and not had_members:
+                text = join("\n  ", filter(None, (text, advise_on_lost_endpoints(plan))))
+            if is_package and text and not is_warning and plan.deletes_instances:
                 text = describe_unproven(updated.name, "members are removed after its last look")
             lines = text, advise_on_new_voters(plan, before, joined, time.time())
             accepted = plan.cluster.settings.accept_demotion
@@ -145,76 +155,3 @@ def _compare_after_deletions(comparisons: _Comparisons) -> Iterator[None]:
             each.show(FAILS_WHEN_APPLIED if is_applied and each.lost else "")
     if lost := [name for each in outcomes for name in each.lost]:
         raise display.run_error(describe_failure(lost))
-
-
-def _read_again(
-    before: ScopesReading, cluster: DesiredCluster, *, waits: bool
-) -> tuple[ScopesReading, set[str] | None]:
-    """Return the current scopes and, if `waits`, the prefixes of those whose leader has stopped."""
-    try:
-        with scopes.ScopeReader(cluster, {}) as reader:
-            read = partial(reader.read, [each.prefix for each in before.scopes])
-            after, stopped = (
-                wait_for_leaders(read, before) if waits else (_read_confirmed(read), None)
-            )
-            # Without a quorum, even the login fails.
-            if after.error and scopes.lack_quorum(reader.query_voters()[0]):
-                return ScopesReading(is_stale=True), stopped
-            return after, stopped
-    except WorkstationError as error:
-        return ScopesReading(error=str(error)), set()
-    except Exception as error:  # noqa: BLE001 - a crash here must not fail a finished update
-        return ScopesReading(error=crashes.describe(error)), set()
-
-
-def wait_for_leaders(
-    read: Callable[[], ScopesReading], before: ScopesReading
-) -> tuple[ScopesReading, set[str]]:
-    """Poll the scopes until each leader has renewed its key, or the time is up.
-
-    Return the last reading, and the prefixes of the scopes whose leader was not seen to renew. Call
-    this after the last change. A leader that has disappeared is waited for too, because it may come
-    back. The presence of a key proves nothing: that of a cut-off Patroni remains for `ttl` seconds.
-    """
-    first = base = last = _read_confirmed(read)
-    used = {each.prefix for each in before.scopes if each.servers}
-    waiting = {
-        each.prefix: _patience(each, each.leading)
-        for each in (*before.scopes, *first.scopes)
-        if each.leading and each.prefix in used
-    }
-    while waiting and not (last.error or last.is_stale):
-        if last.began - base.ended > max(waiting.values()):
-            break
-        if last.began - first.ended > _MOST_SECONDS:
-            return replace(last, error=f"no renewal was seen within {_MOST_SECONDS:g} s"), set()
-        time.sleep(_PAUSE)
-        last = _read_confirmed(read)
-        for scope in last.scopes:
-            if scope.prefix in waiting and scope.leader in find_renewed_members(
-                base, last, scope.prefix
-            ):
-                del waiting[scope.prefix]
-        if last.term != base.term:
-            base = last
-    return last, {*waiting}
-
-
-def _patience(scope: Scope, leader: Server) -> int:
-    """Return the seconds after which a leader that has not renewed its key counts as cut off.
-
-    A request to a member that has just stopped may delay a cycle by up to `retry_timeout`, and
-    Patroni keeps its primary meanwhile.
-    """
-    return scope.renewal_seconds(leader) + min(scope.retry_timeout, _MOST_RETRY_SECONDS)
-
-
-def _read_confirmed(read: Callable[[], ScopesReading]) -> ScopesReading:
-    """Call `read` until a quorum confirms the reading, and return that reading.
-
-    After `_ELECTION_SECONDS`, the last failed or stale reading is returned.
-    """
-    end = time.monotonic() + _ELECTION_SECONDS
-    while ((reading := read()).error or reading.is_stale) and time.monotonic() < end:
-        time.sleep(_PAUSE)
-    return reading

@@ -14,7 +14,7 @@ from etcd_component.shared.patroni.discovery import discovery_seconds
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.text.words import join_words, some_of
 
-_MOST = 8
+MOST_SCOPES = 8
 """The number of scopes that a message names. Further scopes are only counted."""
 _ADVICE = Text("Run {etcd-cluster:status}.")
 _SAME, _SAME_PRIMARY = "the same primary and timeline as before", "the same primary as before"
@@ -45,7 +45,7 @@ def compare_primaries(
             news.append(f"PostgreSQL cluster {old.name} has the primary {new.leader}; {unknown}.")
         elif not old.leading:
             news.append(f"PostgreSQL cluster {old.name} has a primary again, {new.leader}.")
-        elif change := _describe_change(old, new):
+        elif change := describe_change(old, new):
             changes.append(f"PostgreSQL cluster {old.name} {change}.")
         elif stopped is None:
             same[_BY_KEYS] += 1
@@ -54,7 +54,7 @@ def compare_primaries(
     # Warn about each change, because the keys do not distinguish a manual switchover from a
     # failover that the update caused.
     troubles += changes
-    lines = [*troubles, *news][:_MOST]
+    lines = [*troubles, *news][:MOST_SCOPES]
     if more := len(troubles) + len(news) - len(lines):
         lines.append(f"{_clusters_have(more)} a change or a problem, too.")
     lines += (f"{_clusters_have(count)} {what}." for what, count in same.items() if count)
@@ -82,7 +82,7 @@ def find_lost_primaries(
     return [
         old.name
         for old in before.scopes
-        if _has_primary(old) and not _has_stopped(old, None)
+        if has_primary(old) and not _has_stopped(old, None)
         if not is_accepted(old.prefix, accepted) and _has_lost_primary(old, after, stopped)
     ]
 
@@ -96,8 +96,8 @@ def _has_lost_primary(old: Scope, after: ScopesReading, stopped: Collection[str]
         is_paused = bool(leader and leader.is_paused) and new.is_paused is not False
         return not (is_paused and new.leader in {"", old.leader})
     if new.is_standby and old.is_standby and old.leader == new.leader:
-        return not _has_primary(new)  # Its timeline follows the cluster from which it replicates.
-    return not _has_primary(new) or bool(_describe_change(old, new))
+        return not has_primary(new)  # Its timeline follows the cluster from which it replicates.
+    return not has_primary(new) or bool(describe_change(old, new))
 
 
 def describe_failure(scopes: Sequence[str]) -> str:
@@ -107,7 +107,7 @@ def describe_failure(scopes: Sequence[str]) -> str:
         "PostgreSQL has lost or changed its primary during this update, in {scopes}. The edit"
         " itself is applied, so the next update passes. A switchover by hand looks the same. Fix:"
         " run {etcd-cluster:status}, and follow its advice",
-        scopes=f"the {'scopes' if scopes[1:] else 'scope'} {some_of(scopes, _MOST)}",
+        scopes=f"the {'scopes' if scopes[1:] else 'scope'} {some_of(scopes, MOST_SCOPES)}",
     )
 
 
@@ -152,14 +152,20 @@ def describe_unchecked(plan: ClusterPlan, before: ScopesReading) -> str:
         " update has not checked that.",
         name=plan.cluster.name,
     )
-    # A restore does not wait until Patroni has discovered a surviving member, so warn that Patroni
-    # may know only the lost members.
+    return join(" ", filter(None, (words, advise_on_lost_endpoints(plan))))
+
+
+def advise_on_lost_endpoints(plan: ClusterPlan) -> str:
+    """Return the advice for a Patroni that may know no member of a restored cluster; else empty.
+
+    A restore does not wait until Patroni has discovered a surviving member.
+    """
     if plan.restore and plan.lost:
-        words += f" {IF_CUT_OFF}: it may know only the lost members."
-    return words
+        return f"{IF_CUT_OFF}: it may know only the lost members."
+    return ""
 
 
-def _has_primary(scope: Scope) -> bool:
+def has_primary(scope: Scope) -> bool:
     """Return whether the leader runs as the primary, or as the leader of a standby cluster."""
     leader = scope.leading
     if leader is None:
@@ -190,10 +196,11 @@ def _describe_trouble(old: Scope, new: Scope, stopped: Collection[str] | None) -
         return f"has lost its leader {old.leader}" if old.leading else "still has no leader"
     if has_stopped:
         return f"may have lost its primary: {new.leader} has not renewed the leader's key {when}"
-    return "" if _has_primary(new) else f"has the leader {new.leader}, which is no running primary"
+    return "" if has_primary(new) else f"has the leader {new.leader}, which is no running primary"
 
 
-def _describe_change(old: Scope, new: Scope) -> str:
+def describe_change(old: Scope, new: Scope) -> str:
+    """Describe a new primary, timeline or database, and name the primary; empty if unchanged."""
     if old.system_id and new.system_id not in {"", old.system_id}:
         return f"was initialized again, with the primary {new.leader}"
     was, now = _timeline(old), _timeline(new)
@@ -244,7 +251,7 @@ def describe_finished_destroy(cluster: str, reading: ScopesReading) -> str:
         fates.setdefault(_describe_fate(each), []).append(each.name)
     lines = [
         f"{'Each of the PostgreSQL clusters' if names[1:] else 'PostgreSQL cluster'}"
-        f" {some_of(names, _MOST)} {fate}."
+        f" {some_of(names, MOST_SCOPES)} {fate}."
         for fate, names in fates.items()
     ]
     if reading.doubt:
@@ -265,4 +272,4 @@ def live_names(scopes: Sequence[Scope]) -> str:
     """Return a phrase such as "the running PostgreSQL cluster a"; empty if no scope is live."""
     names = [each.name for each in scopes if each.is_live]
     noun = "clusters" if names[1:] else "cluster"
-    return f"the running PostgreSQL {noun} {some_of(names, _MOST)}" if names else ""
+    return f"the running PostgreSQL {noun} {some_of(names, MOST_SCOPES)}" if names else ""

@@ -20,7 +20,7 @@ from etcd_component.shared.protocol.delivery import (
     ProbeFailure,
     StoredLogin,
 )
-from etcd_component.status.collect import desired, scopes, servers
+from etcd_component.status.collect import desired, leaders, scopes, servers
 from tests.unit.cli.fake_nodes import fake
 from tests.unit.cli.stacks import run, state_of
 from tests.unit.helpers.program.recording import cluster, node, recorded
@@ -58,6 +58,7 @@ def defrag(fake, monkeypatch, capsys):
         error="",
         accepted=(),
         proxy="",
+        stopped=(),
         **fields,
     ):
         visits = []
@@ -83,6 +84,7 @@ def defrag(fake, monkeypatch, capsys):
         monkeypatch.setattr(servers, "visit", visit)
         readings = chain(earlier, repeat(reading))
         monkeypatch.setattr(scopes.ScopeReader, "read", lambda *_, **__: next(readings))
+        monkeypatch.setattr(leaders, "read_again", lambda *_, **__: (reading, stopped))
         monkeypatch.setattr(scopes.ScopeReader, "alarms", lambda _: alarms())
         applied = state_of(recorded(cluster(3, accept_demotion=accepted))) if accepted else state
         status = run("defrag", "test", *flags, state=applied)[0]
@@ -163,6 +165,22 @@ def test_the_restarts_end_as_soon_as_writes_are_back(defrag, fake, cure, restart
 
     fake.space = space_with_alarm
     assert defrag().ends == (1, restarts)
+
+
+@pytest.mark.parametrize(
+    ("has_alarm", "stopped", "end"),
+    [
+        (True, (), "PostgreSQL cluster main has the primary db-1."),
+        (True, (PREFIX,), "Run `etcd-cluster status test`, and follow its fix."),
+        (False, (), "the alarm NOSPACE is not raised"),
+    ],
+)
+def test_the_cure_for_nospace_ends_with_the_primary(defrag, fake, has_alarm, stopped, end):
+    fake.has_alarm = has_alarm
+    leading = replace(READING.scopes[0], servers=(replace(LATE, is_primary=True, lease_age=1),))
+    result = defrag(logins=WORKING, reading=ScopesReading((leading,)), stopped=stopped)
+    assert result.ends == (0, 3)
+    assert result.text.endswith(end)
 
 
 def test_another_alarm_is_not_cured_and_allows_no_pause(defrag):

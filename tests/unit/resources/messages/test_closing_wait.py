@@ -26,6 +26,7 @@ from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.credential_rotation import CredentialRotations
+from etcd_component.status.collect import leaders
 from tests.unit.helpers.clients.simulated_servers import MAIN, PASSWORD, PRIMARY, REPLICA, World
 from tests.unit.helpers.program.recording import cluster, record, recorded
 from tests.unit.helpers.state.exported import export
@@ -61,10 +62,10 @@ def waits(world, monkeypatch):
         for module in (after_steps, leader_zone):
             monkeypatch.setattr(module, "sdk", sdk)
         monkeypatch.setattr(after_steps, "Site", lambda *_: world.site)
-        monkeypatch.setattr(primaries.scopes, "ScopeReader", lambda *_: nullcontext(reader))
+        monkeypatch.setattr(leaders.scopes, "ScopeReader", lambda *_: nullcontext(reader))
         reader = SimpleNamespace(read=lambda _: world.read())
         awaited = Mock(return_value=(reading.result(), set()))
-        monkeypatch.setattr(primaries, "wait_for_leaders", awaited)
+        monkeypatch.setattr(leaders, "wait_for_leaders", awaited)
 
         def program():
             patroni = PatroniBaseline(reading, required_wait=lambda _: None)
@@ -132,7 +133,7 @@ def test_an_open_rotation_waits_only_if_it_advances(world, waits, is_blocked):
 
 
 def test_an_election_during_the_only_reading_is_no_outage(world, waits, monkeypatch):
-    monkeypatch.setattr(primaries, "_PAUSE", 0)
+    monkeypatch.setattr(leaders, "_PAUSE", 0)
     world.read.side_effect = [replace(World().read(), is_stale=True), World().read()]
     assert not waits()
     assert world.read.call_count == 2
@@ -212,11 +213,11 @@ def shown(monkeypatch):
 def switch_over(monkeypatch):
     """Give a function that runs a program, and returns the context of its deletions."""
 
-    def update(model=None, **baseline):
+    def update(model=None, before=None, **baseline):
         managers, reading = [nullcontext], Future()
-        reading.set_result(led_by("a"))
+        reading.set_result(before or led_by("a"))
         monkeypatch.setattr(primaries.interceptor, "around_deletions", managers.append)
-        monkeypatch.setattr(primaries, "_read_again", lambda *_, **__: (led_by("b"), set()))
+        monkeypatch.setattr(leaders, "read_again", lambda *_, **__: (led_by("b"), set()))
 
         def program():
             patroni = PatroniBaseline(reading, required_wait=lambda _: None, **baseline)
@@ -243,6 +244,25 @@ def test_a_recovery_and_an_acceptance_only_warn(switch_over, shown, excuse):
     with switch_over(**excuse):
         pass
     assert [each.code for each in shown] == [""]
+
+
+@pytest.mark.parametrize(
+    ("before", "is_recovery", "said"),
+    [
+        (ScopesReading(error="no quorum"), True, ["main has the primary b."]),
+        (led_by("b"), True, ["main has the primary b, as before."]),
+        (ScopesReading(error="no quorum"), False, []),
+        (ScopesReading(), True, []),
+    ],
+)
+def test_a_recovery_names_the_primary_also_without_earlier_keys(
+    switch_over, monkeypatch, before, is_recovery, said
+):
+    monkeypatch.setattr(primaries.display, "show", show := Mock())
+    with switch_over(before=before, is_recovery=is_recovery):
+        pass
+    texts = (str(each.args[0]).partition("PostgreSQL cluster ")[2] for each in show.call_args_list)
+    assert [*filter(None, texts)] == said
 
 
 def test_an_update_with_another_error_is_not_called_applied(switch_over, shown):
@@ -273,7 +293,7 @@ def test_an_update_that_leaves_no_quorum_for_a_login_has_lost_the_primary(monkey
         read=lambda _: ScopesReading(error="no member accepts root's login"),
         query_voters=lambda: ({"etcd-1": voter}, set()),
     )
-    monkeypatch.setattr(primaries.scopes, "ScopeReader", lambda *_: nullcontext(reader))
-    monkeypatch.setattr(primaries, "_ELECTION_SECONDS", 0)
-    after = primaries._read_again(led_by("a"), None, waits=True)
+    monkeypatch.setattr(leaders.scopes, "ScopeReader", lambda *_: nullcontext(reader))
+    monkeypatch.setattr(leaders, "_ELECTION_SECONDS", 0)
+    after = leaders.read_again(led_by("a"), None, {}, waits=True)
     assert primaries.find_lost_primaries(led_by("a"), *after, ()) == lost

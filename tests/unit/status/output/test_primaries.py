@@ -6,9 +6,9 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.model import Client, Permission, Restore
-from etcd_component.resources.messages import primaries
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.status.collect import leaders
 from etcd_component.status.output.primaries import (
     advise_on_new_voters,
     compare_primaries,
@@ -222,20 +222,20 @@ def test_a_destroy_tells_unknown_from_unused():
         (lambda now: now if now < 5 else now - 5, 5, 29, True),
     ],
 )
-@pytest.mark.parametrize("leader_before", ["a", ""])
+@pytest.mark.parametrize("before", [(scope(),), (scope(""),), ()])
 def test_it_waits_for_a_renewal_after_the_last_change(
-    monkeypatch, age, leader_before, election, seconds, has_stopped
+    monkeypatch, age, before, election, seconds, has_stopped
 ):
     slept = []
     clock = SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept))
-    monkeypatch.setattr(primaries, "time", clock)
+    monkeypatch.setattr(leaders, "time", clock)
 
     def read():
         now = sum(slept)
         reading = ScopesReading((scope(lease_age=age(now)),), began=now, ended=now)
         return replace(reading, term=2 + (now >= election))
 
-    _, stopped = primaries.wait_for_leaders(read, ScopesReading((scope(leader_before),)))
+    _, stopped = leaders.wait_for_leaders(read, ScopesReading(before))
     assert (sum(slept), bool(stopped)) == (seconds, has_stopped)
 
 
