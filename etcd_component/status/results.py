@@ -261,6 +261,17 @@ class Row:
         return StatusFinding(type_, problem, remedy, self.name)
 
     @property
+    def highest_quota(self) -> int:
+        """The quota that the member runs with, or the declared one if that is higher, in bytes."""
+        return max(self.observed.quota, self.declared.quota if self.declared else 0)
+
+    @property
+    def may_be_gone(self) -> bool:
+        """Whether neither the member nor its node has answered this machine."""
+        seen = self.observed
+        return bool(seen.error) and not (self.facts or self.ssh_failure or seen.reached)
+
+    @property
     def start_machine(self) -> Manual:
         """The step that brings this member back if it does not answer."""
         return Manual(Action.START_MACHINE, f"start the machine of {self.name}", self.name)

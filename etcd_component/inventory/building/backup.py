@@ -101,11 +101,11 @@ def _read_target(name: str, located: Located, diagnostics: Diagnostics) -> Backu
     if foreign := sorted(present - required - optional):
         raise InvalidValue(f"a target of kind {kind} has no {join_words(foreign)}", "delete it")
     if missing := sorted(required - present):
-        fix = "add it; `etcd-cluster help configuration` has the fields of each kind"
+        fix = "add it; `etcd-cluster help configuration/backups-and-targets` has each kind's fields"
         if _SECRETS.intersection(missing):
             fix += either(
                 ". Secrets of an inventory file go into etcd:secrets"
-                " (see `etcd-cluster help inventory`)",
+                " (see `etcd-cluster help inventory/secrets`)",
                 "",
             )
         if {"access_key", "secret_key"} <= {*missing}:

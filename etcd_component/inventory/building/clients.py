@@ -176,7 +176,8 @@ def require_cert_logins(client: Client, *, setting: bool | str | None) -> None:
     if client.login != "certificate" or setting is True:
         return
     later = Text(
-        "leave this client out until the CA rotation of `etcd-cluster help certificate-logins`"
+        "leave this client out until the CA rotation of"
+        " `etcd-cluster help certificate-logins/on-an-existing-cluster`"
         " has finished, and then set {etcd_cert_logins:true}"
     )
     now = Text(

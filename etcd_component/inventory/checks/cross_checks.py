@@ -123,7 +123,7 @@ def _explain_no_voter(cluster: Cluster) -> tuple[str, str]:
         return problem, Text("remove {etcd_learner} from at least one")
     restore = Text(
         "add a new {host} with a new {etcd_seq}, and set {etcd_restore} to a backup"
-        " (see `etcd-cluster help restore`)"
+        " (see `etcd-cluster help restore/all-machines-are-gone`)"
     )
     if cluster.present:
         restore = Text(

@@ -25,7 +25,7 @@ _STATEMENT: Final = re.compile(r"\{%[-+]? *(?:if|for|set|raw)\s[^%]*%\}")
 _IN_STACK: Final = either(
     Text(
         "write the value itself, or set it with {pulumi:config set --secret}; a secret of an"
-        " inventoryFile goes into etcd:secrets (see `etcd-cluster help inventory`)"
+        " inventoryFile goes into etcd:secrets (see `etcd-cluster help inventory/secrets`)"
     ),
     "pass the value itself, such as from `pulumi.Config().require_secret`",
 )

@@ -25,7 +25,8 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.pki.certificates import LOGIN_UNIT, are_for_logins
 from etcd_component.state.records.cluster import ClusterRecord
 
-_PAGE: Final = "`etcd-cluster help certificate-logins`"
+_ROTATION: Final = "`etcd-cluster help certificate-logins/on-an-existing-cluster`"
+_OWN_CA: Final = "`etcd-cluster help certificate-logins/with-your-own-ca`"
 _RISK: Final = "every certificate with a name would log in without a password"
 
 
@@ -95,7 +96,7 @@ def warn_if_only_prepared(plan: ClusterPlan) -> Iterator[Message]:
     """Name the next step while the setting is `prepare`, which by itself changes nothing."""
     if plan.cluster.settings.cert_logins == PREPARE:
         step = by_hand(Action.OTHER, _next_step(plan))
-        remedy = Remedy("after this update, {step} (see {page})", step=step, page=_PAGE)
+        remedy = Remedy("after this update, {step} (see {page})", step=step, page=_ROTATION)
         text = Coded("cert-logins-only-prepared", "no client can log in by certificate yet")
         yield Message.warning(plan.place, text, remedy)
 
@@ -135,7 +136,7 @@ def _rotate_first_problem(plan: ClusterPlan) -> Message:
     if all(map(are_for_logins, signers)) and not plan.pki.trust.ordinary:
         step = Remedy("run {up} to remove that CA", up=UP)
     else:
-        step = by_hand(Action.OTHER, f"rotate to a new CA with the steps of {_PAGE}")
+        step = by_hand(Action.OTHER, f"rotate to a new CA with the steps of {_ROTATION}")
     left_out = (
         Remedy("", edit=Edit(f"etcd_clients.{each.name}", EditKind.DELETE))
         for each in plan.cluster.settings.clients
@@ -167,7 +168,7 @@ def _unfit_ca_problem(plan: ClusterPlan, authority: Authority) -> Message:
                     "do without {etcd_ca_cert}, or make a CA for this cluster alone, with"
                     ' "OU={unit}" in its subject (see {page})',
                     unit=LOGIN_UNIT,
-                    page=_PAGE,
+                    page=_OWN_CA,
                 ),
             ),
         )

@@ -259,7 +259,8 @@ def silent_proxy_failure(login: Login, said: str) -> Failure:
         "(" + quoted(said, login.host) + ")" if said else "and prints no reason"
     )
     remedy = _try_by_hand(login).with_alternatives(
-        "only if the proxy works, the machine may be down (see `etcd-cluster help dead-machine`)"
+        "only if the proxy works, the machine may be down"
+        " (see `etcd-cluster help dead-machine/one-node-is-down`)"
     )
     return failure(problem, remedy, Kind.UNCLEAR)
 

@@ -166,7 +166,8 @@ def _explain_unreachable_machine(address: str, port: int, sign: str, *, is_silen
         event = "went away during this step, or only the connection did"
     return Text(
         "{machine} {event}. Fix: start it if it is off; otherwise {mend}. Only if it is"
-        " gone for good, see `etcd-cluster help dead-machine`",
+        " gone for good, see"
+        " `etcd-cluster help dead-machine/replace-a-machine-that-will-never-come-back`",
         machine=machine,
         event=event,
         mend=mend,

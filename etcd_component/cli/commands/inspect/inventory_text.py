@@ -49,7 +49,7 @@ def new_group(proposal: Proposal, login: Mapping[str, Any]) -> str:
     )
     logins = (
         "If a client cannot use a password, as Kubernetes cannot, add etcd_cert_logins: true before"
-        "\nthe first update: see `etcd-cluster help certificate-logins`."
+        "\nthe first update: see `etcd-cluster help certificate-logins/on-a-new-cluster`."
     )
     notes = "".join(map(_as_comment, (title, logins, *gaps(proposal))))
     hosts = _dump({proposal.name: {"hosts": proposal.hosts}}, flow=None)

@@ -69,7 +69,7 @@ def steps_to_keep(side: Side, report: Report) -> Iterator[Step]:
     rows = [row for row in report.rows if row.declared]
     kept = [row for row in rows if row.name in side.names]
     dropped = [row for row in rows if row.name not in side.names]
-    if silent := [row.name for row in dropped if _may_be_gone(row)]:
+    if silent := [row.name for row in dropped if row.may_be_gone]:
         yield _lost_machine_step(silent, side, rows)
     for row in dropped:
         is_off = row.facts and row.facts.unit == "inactive" and not row.facts.is_enabled
@@ -90,10 +90,6 @@ def steps_to_keep(side: Side, report: Report) -> Iterator[Step]:
     yield UP
 
 
-def _may_be_gone(row: Row) -> bool:
-    return bool(row.observed.error) and not (row.facts or row.ssh_failure or row.observed.reached)
-
-
 def _lost_machine_step(silent: Sequence[str], side: Side, rows: Sequence[Row]) -> Manual:
     """Return the step that asks the user to mark silent machines as lost if they are gone.
 
@@ -109,7 +105,7 @@ def _lost_machine_step(silent: Sequence[str], side: Side, rows: Sequence[Row]) -
     if is_serving(side, rows) and not may_remove(len(voters), len(voters - {*silent})):
         words += Text(
             ". If half of the voters or more are gone, also take a backup now, and name it in"
-            " {etcd_restore} (see `etcd-cluster help restore`)"
+            " {etcd_restore} (see `etcd-cluster help restore/restore-yesterdays-backup`)"
         )
     return Manual(Action.DECIDE, words)
 

@@ -31,7 +31,9 @@ CANNOT_RESTART = FindingType(
 _RESTORE = Remedy(
     "restore that backup",
     choose=Manual(
-        Action.DECIDE, "make that backup the source of a restore (see `etcd-cluster help restore`)"
+        Action.DECIDE,
+        "make that backup the source of a restore"
+        " (see `etcd-cluster help restore/restore-the-newest-backup`)",
     ),
     restore=Edit("etcd_restore", EditKind.SET),
     up=UP,

@@ -13,8 +13,9 @@ _RESTORE = Remedy(
     "restore a snapshot",
     choose=Manual(
         Action.DECIDE,
-        "choose what to restore: a member that has its data, or a backup"
-        " (see `etcd-cluster help restore`)",
+        "choose what to restore: a member that has its data"
+        " (see `etcd-cluster help restore/the-quorum-is-lost-for-good`), or a backup"
+        " (see `etcd-cluster help restore/restore-the-newest-backup`)",
     ),
     restore=Edit("etcd_restore", EditKind.SET),
     up=UP,
