@@ -17,11 +17,16 @@ def _menu(caption: str, listed: list[Page]) -> str:
 def _place_page(_app: Sphinx, name: str, source: list[str]) -> None:
     page = Page(f"{name}.md")
     readme, contents, *others = pages.general_pages()
+    if page.topic == "contribute":
+        below = [other for other in pages.by_path().values() if other.part == "contributing"]
+        source[0] += _menu("", below)
     if not page.is_searched:
         source[0] = "---\nnosearch: true\n---\n" + source[0]
     elif page == readme:
         parts = "".join(_menu(part.title, part.pages) for part in index.parts())
-        source[0] += _menu("", [contents]) + parts + _menu("General", others)
+        in_parts = {listed for part in index.parts() for listed in part.pages}
+        general = [other for other in others if other not in in_parts]
+        source[0] += _menu("", [contents]) + parts + _menu("General", general)
 
 
 def _add_start_page(app: Sphinx, error: Exception | None) -> None:

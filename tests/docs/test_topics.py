@@ -58,8 +58,22 @@ def test_a_page_has_its_own_topic_fits_80_columns_and_has_links_that_open(page):
 
 def test_the_index_lists_each_page_once_in_the_part_of_its_folder():
     listed = [(part.topic, page.path) for part in index.parts() for page in part.pages]
-    expected = {*pages.by_path().values()} - {*pages.general_pages()}
-    assert sorted(listed) == sorted((page.part, page.path) for page in expected)
+    others = {*pages.by_path().values()} - {*pages.general_pages()}
+    expected = [(page.part, page.path) for page in others if page.part != "contributing"]
+    assert sorted(listed) == sorted([*expected, ("contributing", "CONTRIBUTING.md")])
+
+
+def test_the_guide_lists_each_page_for_contributors_once():
+    text = topics.find("contribute/pages-for-contributors").text
+    expected = [page.path for page in pages.by_path().values() if page.part == "contributing"]
+    assert sorted(re.findall(r"(?m)\]\((\S+)\) \|$", text)) == sorted(expected)
+
+
+def test_the_index_begins_with_the_pages_for_a_user_of_patroni():
+    first = pages.by_path()[pages.INDEX].sections[1].text
+    assert " ".join(re.findall(r"([\w-]+)\.md\)", first)) == (
+        "new-project nodes patroni members backup on-call dead-machine restore"
+    )
 
 
 @pytest.mark.parametrize("commit", COMMITS.values(), ids=COMMITS)

@@ -16,6 +16,7 @@ from etcd_component.model.errors import ReportedError
 
 _NARROWEST, _WIDEST = 40, 100
 _USAGE: Final = """\
+etcd-cluster help index           names the pages to read first
 etcd-cluster help TOPIC           shows a page
 etcd-cluster help TOPIC/SECTION   shows one of its sections
 etcd-cluster help WORD...         searches the manual
@@ -42,7 +43,9 @@ def run(topic: list[str]) -> None:
 
 def _render_contents(width: int) -> str:
     column = max(map(len, topics.names())) + 4
-    groups = {part.title: part.pages for part in index.parts()} | {"General": pages.general_pages()}
+    groups = {part.title: part.pages for part in index.parts()}
+    in_parts = {page for listed in groups.values() for page in listed}
+    groups["General"] = [page for page in pages.general_pages() if page not in in_parts]
     blocks = [_USAGE]
     for title, listed in groups.items():
         lines = (
