@@ -173,7 +173,9 @@ def anchors(page: Path) -> set[str]:
 
 
 @pytest.mark.parametrize(
-    "page", [*PAGES, *READMES_BESIDE_CODE], ids=lambda page: str(page.relative_to(ROOT))
+    "page",
+    [*PAGES, *READMES_BESIDE_CODE, *sorted(ROOT.glob("examples/*/README.md"))],
+    ids=lambda page: str(page.relative_to(ROOT)),
 )
 def test_every_link_has_an_existing_target(page: Path) -> None:
     for target in re.findall(r"\]\(([^)]+)\)", page.read_text()):

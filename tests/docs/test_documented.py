@@ -168,10 +168,6 @@ def test_the_command_after_a_refused_replacement():
     assert documented.after_a_refused_replacement() == ["pulumi", "refresh", "--yes"]
 
 
-def test_the_limits_of_the_journal():
-    assert re.search("(?s)SystemMaxUse=.*restart systemd-journald", documented.journal_limits())
-
-
 def test_the_reboot():
     check, restart, wait = documented.reboot()
     assert (check, restart) == ("etcd-cluster status\n", "touch /run/old-boot\nsystemctl reboot\n")
@@ -306,9 +302,3 @@ def test_the_commands_for_a_shared_state():
     back = documented.state_commands("back-to-an-earlier-state")
     assert "earlier=" in back
     assert "tail -n 1" in back
-
-
-def test_the_status_of_a_learner():
-    commands = documented.status_of_a_learner(SUBNET)
-    assert f"ETCDCTL_ENDPOINTS=https://{SUBNET}.13:2379 etcdctl endpoint status" in commands
-    assert "--cluster" not in commands

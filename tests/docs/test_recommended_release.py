@@ -10,7 +10,9 @@ from etcd_component.model import releases
 
 ROOT = Path(__file__).parents[2]
 PAGES = ("README.md", "plugin/README.md", "docs/programs/own-program.md")
-PROGRAMS = sorted({each.name for each in ROOT.glob("examples/*/")} - {"clients", "migration"})
+PROGRAMS = sorted(
+    {each.name for each in ROOT.glob("examples/*/")} - {"clients", "migration", "monitoring"}
+)
 """The examples that declare a cluster."""
 
 

@@ -9,6 +9,7 @@ from dev.clients.etcdctl import unpack_etcdctl
 from dev.clients.patroni import NUMBERS, SHORT_TIMES
 from dev.clients.patroni_layouts import DIRECTORY
 from dev.driver.release import with_release
+from dev.driver.stack import CHECKOUT
 from dev.lab.releases import ASCENDING, DEFAULT, LEARNER_PREFIXES, VERSIONS
 from dev.nodes import foreign
 from dev.nodes.inspection import FIRST, journal, process, processes, shell
@@ -27,7 +28,6 @@ from tests.live.patroni_pair import (
 )
 from tests.live.runs import words
 from tests.live.status import assert_status_is_healthy
-from tests.support.instructions import documented
 
 __all__ = ["pair"]
 
@@ -57,15 +57,11 @@ def restart_order(nodes, count):
     return sorted(range(1, count + 1), key=lambda seq: int(shell(nodes, FIRST + seq - 1, script)))
 
 
-def ask_the_learner_as_documented(stack, nodes, directory):
+def ask_the_learner_as_documented(stack, nodes, directory, url):
     etcdctl = unpack_etcdctl(nodes, directory, [DEFAULT])
-    script = documented.status_of_a_learner(nodes.naming.subnet)
-    login, _, commands = script.partition("\n")
-    assert login == 'eval "$(etcd-cluster etcdctl)"'
+    command = ["sh", CHECKOUT / "examples/clients/learner-status.sh", url]
     environment = stack.login() | {"PATH": f"{etcdctl.parent}:/usr/bin:/bin"}
-    done = subprocess.run(
-        ["sh", "-ec", commands], env=environment, capture_output=True, text=True, check=False
-    )
+    done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     return done.stdout
 
@@ -81,9 +77,8 @@ def test_patroni_keeps_its_primary_beside_a_declared_learner(project, pair, conn
         assert roles(client) == [VOTER, VOTER, VOTER, HIDDEN]
         assert "unixs" not in str(stack.state().outputs)
         assert_status_is_healthy(stack)
-        assert f"https://{nodes.address(3)}:2379" in ask_the_learner_as_documented(
-            stack, nodes, tmp_path
-        )
+        url = f"https://{nodes.address(3)}:2379"
+        assert url in ask_the_learner_as_documented(stack, nodes, tmp_path, url)
         assert client.run("endpoint", "status", "--cluster").returncode
 
         # Each run picks a member at random, and one in four would meet a visible learner.

@@ -4,6 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from dev.driver.stack import CHECKOUT
 from dev.lab.releases import DEFAULT, PREVIOUS
 from dev.nodes.inspection import FIRST, processes, readdress, shell
 from dev.waiting import eventually
@@ -11,7 +12,6 @@ from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
 from tests.live.space import fill
-from tests.support.instructions import documented
 
 pytestmark = pytest.mark.slow
 
@@ -79,7 +79,7 @@ def test_the_checks_of_settings_logs_certificates_and_a_destroy(nodes, project):
     running = processes(nodes, 1)
     on_node("rm /etc/systemd/journald.conf.d/small.conf")
     with checks.proves("journal-limit", on_node):
-        on_node(documented.journal_limits())
+        on_node((CHECKOUT / "examples/monitoring/limit-journal.sh").read_text())
     assert processes(nodes, 1) == running
 
     with checks.proves("new-setting", on_node), checks.proves("debug-log", on_node):

@@ -59,7 +59,7 @@ def test_rule_names_are_unique() -> None:
 
 @pytest.mark.parametrize("with_chat", [False, True])
 def test_alertmanager_accepts_the_documented_configuration(programs, tmp_path, with_chat):
-    page = (ROOT / "docs/monitoring/set-up-monitoring.md").read_text(encoding="utf-8")
+    page = (ROOT / "examples/monitoring/README.md").read_text(encoding="utf-8")
     (config,) = re.findall(r"```yaml\n(global:\n.*?)```", page, re.DOTALL)
     if with_chat:
         routes, receiver = re.findall(r"```yaml\n(  (?:routes|- name):.*?)```", page, re.DOTALL)

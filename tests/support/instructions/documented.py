@@ -165,11 +165,6 @@ def reboot() -> list[str]:
     return [check, restart, wait]
 
 
-def journal_limits() -> str:
-    """The block that limits the journal of a node."""
-    return _blocks("monitoring/set-up-monitoring.md#limit-the-size-and-rate-of-logs")[0]
-
-
 def restore_of_an_older_backup() -> list[str]:
     """The blocks that list backups, edit the inventory, pause Patroni, restore and resume."""
     *todo, _ = _blocks("emergencies/restore.md#restore-yesterdays-backup", "shell|yaml")
@@ -180,11 +175,6 @@ def health_from_a_database_server(member: str) -> str:
     """The commands that try the member with this address, with the files of the client pg-main."""
     block = _only(_blocks("emergencies/troubleshooting.md#patroni-cannot-reach-etcd"))
     return _filled(block, {"10.10.10.10": member})
-
-
-def status_of_a_learner(subnet: str) -> str:
-    commands = _only(_blocks("operations/members.md#learners"))
-    return commands.replace(COMMITTED_SUBNET, f"{subnet}.")
 
 
 def full_disk() -> list[str]:
