@@ -36,6 +36,7 @@ class Effect(enum.Enum):
     """What a changed value does to a running member."""
 
     RESTART = "rolling restart"
+    MAY_RESTART = "may restart"
     ONLINE = "no restart"
     REFUSED = "refused"
     RESTORE = "replaces all data"

@@ -74,6 +74,7 @@ _IDENTITY: Final = (
         " keeps a copy of its own. A healthy member is left alone.",
         example=1,
         level=_HOST,
+        effect=Effect.MAY_RESTART,
     ),
     Parameter(
         "etcd_repair",
@@ -82,6 +83,7 @@ _IDENTITY: Final = (
         " not match its files.",
         example=1,
         level=_BOTH,
+        effect=Effect.MAY_RESTART,
     ),
     Parameter(
         "etcd_lost",
@@ -97,6 +99,7 @@ _IDENTITY: Final = (
         "ID of a running cluster to take over in place, which restarts its members one after"
         " another. Delete it afterwards. [Adoption](../move-in/adoption.md).",
         example="cdf818194e3a8c32",
+        effect=Effect.MAY_RESTART,
     ),
     Parameter(
         "etcd_init",
