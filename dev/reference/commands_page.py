@@ -11,7 +11,6 @@ from etcd_component.manual import topics
 
 def tables() -> dict[str, str]:
     """Return the tables by the names of their markers."""
-    flags = (_flag(name) for name in ARGUMENTS if name.startswith("-"))
     statuses = (
         (f"`{name}`", *(meanings.get(status, "") for status in range(4)))
         for name in COMMANDS
@@ -19,20 +18,19 @@ def tables() -> dict[str, str]:
     )
     return {
         "commands": "\n".join(
-            table((subject, "purpose", "flags"), map(_command, names.split()))
+            table((subject, "purpose"), map(_command, names.split()))
             for subject, names in GROUPS.items()
         ),
-        "flags": table(("flag", "meaning"), flags),
         "exit statuses": table(("command", "0", "1", "2", "3"), statuses),
     }
 
 
-def _command(name: str) -> tuple[str, str, str]:
+def _command(name: str) -> tuple[str, str]:
     _, arguments, purpose = COMMANDS[name]
-    flags = [each for each in arguments.split() if each.startswith("-")]
-    usage = [name, *(_positional(each) for each in arguments.split() if each not in flags)]
+    positional = (_positional(each) for each in arguments.split() if not each.startswith("-"))
+    usage = [name, *positional]
     described = f"{purpose} ([more]({_link(EXAMPLES[name].topic)}))"
-    return f"`{' '.join(usage)}`", described, ", ".join(f"`{flag}`" for flag in flags)
+    return f"`{' '.join(usage)}`", described
 
 
 def _link(topic: str) -> str:
@@ -45,8 +43,3 @@ def _link(topic: str) -> str:
 def _positional(name: str) -> str:
     value, _, options = ARGUMENTS[name]
     return {"?": f"[{value}]", "*": f"[{value} ...]"}.get(options.get("nargs", ""), value)
-
-
-def _flag(name: str) -> tuple[str, str]:
-    value, meaning, options = ARGUMENTS[name]
-    return f"`{name} {value}`" if value else f"`{name}`", meaning % options

@@ -7,12 +7,10 @@ from typing import Any, Final
 
 from dev.reference import (
     argument_classes,
-    clients_page,
     commands_page,
     diagrams,
     example_stack,
     faults_page,
-    findings_page,
     inventory_page,
     markdown,
     metrics_page,
@@ -20,6 +18,8 @@ from dev.reference import (
     page,
     project,
     schemas,
+    status_page,
+    status_schema,
     table_page,
 )
 from etcd_component.cli.commands.init.files import PROGRAM
@@ -31,13 +31,12 @@ def generated() -> dict[Path, str]:
     """The text that each file should have; what is by hand in it is kept."""
     tables = {
         ROOT / "docs/operations/versions.md": faults_page.tables(),
-        ROOT / "docs/reference/client-effects.md": clients_page.tables(),
         ROOT / "docs/reference/command-line.md": commands_page.tables(),
         ROOT / "docs/reference/configuration.md": page.tables(),
         ROOT / "docs/reference/half-done.md": table_page.tables(),
         ROOT / "docs/reference/inventory.md": inventory_page.tables(),
         ROOT / "docs/reference/metrics.md": metrics_page.tables(),
-        ROOT / "docs/reference/status.md": findings_page.tables(),
+        ROOT / "docs/reference/status.md": status_page.tables(),
     }
     pulumi = ROOT / "Pulumi.yaml"
     package = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
@@ -53,6 +52,7 @@ def generated() -> dict[Path, str]:
         ROOT / "docs" / "schema" / "inventory.json": _json(schemas.inventory()),
         ROOT / "docs" / "schema" / "stack.json": _json(schemas.stack()),
         ROOT / "docs" / "schema" / "site.json": _json(schemas.site()),
+        ROOT / "docs" / "schema" / "status.json": _json(status_schema.schema()),
         ROOT / "plugin" / "schema.json": _json(package_schema.schema(package)),
         **{ROOT / "docs/pictures" / name: text for name, text in diagrams.files().items()},
     }

@@ -1,13 +1,11 @@
-"""The tables of docs/reference/inventory.md, from the constants that the readers check."""
+"""The table of docs/reference/inventory.md, from the constants that the readers check."""
 
-from collections.abc import Iterable
 from typing import Final
 
 from dev.reference.markdown import table
 from etcd_component.inventory import stack_config, values
 from etcd_component.inventory.building import access
 from etcd_component.inventory.reading import limits
-from etcd_component.inventory.schema import former_variables
 from etcd_component.plan.access import size_limit
 from etcd_component.shared.values.sizes import MIB
 
@@ -39,22 +37,8 @@ _SIZES: Final = {
 
 
 def tables() -> dict[str, str]:
-    """Return the tables by the names of their markers."""
-    return {"limits": _of_limits(), "former variables": _of_former_variables()}
-
-
-def _of_former_variables() -> str:
-    addresses = f"{_listed(former_variables.ADDRESSES[:6])} and the like"
-    rows = ((_listed(paths), f"`{name}`") for name, paths in former_variables.OTHER_NAMES.items())
-    return table(("variable", "set instead"), ((addresses, "the address as the host's key"), *rows))
-
-
-def _listed(paths: Iterable[str]) -> str:
-    """Leave out variants of a name, such as `HTTP_PROXY` and `proxy_env.http_proxy`."""
-    first: dict[str, str] = {}
-    for path in paths:
-        first.setdefault(path.rpartition(".")[2].lower(), path)
-    return ", ".join(f"`{path}`" for path in first.values())
+    """Return the table by the name of its marker."""
+    return {"limits": _of_limits()}
 
 
 def _of_limits() -> str:

@@ -105,21 +105,12 @@ def _of_monitor(fields: Iterable[Declaration]) -> str:
 
 
 def _of_arguments(shapes: Iterable[argument_table.Shape]) -> str:
-    def cell(argument: argument_table.Argument) -> str:
-        name = f"**`{argument.name}`**" if argument.is_required else f"`{argument.name}`"
-        nesting = "".join(f"{container} of " for container in argument.containers)
-        return f"{name} ({nesting}`{argument.shape.name}`)" if argument.shape else name
-
-    def cells(shape: argument_table.Shape, *, inputs: bool) -> str:
-        return ", ".join(cell(each) for each in shape.arguments.values() if each.is_input is inputs)
-
-    return table(
-        ("class", "may be unknown in a preview", "must be known"),
-        (
-            (f"`{each.name}`", cells(each, inputs=True), cells(each, inputs=False))
-            for each in shapes
-        ),
+    rows = (
+        (f"`{shape.name}`", ", ".join(f"`{each.name}`" for each in inputs))
+        for shape in shapes
+        if (inputs := [each for each in shape.arguments.values() if each.is_input])
     )
+    return table(("class", "may be unknown in a preview"), rows)
 
 
 def _argument(declaration: Declaration) -> str:

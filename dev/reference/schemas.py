@@ -13,7 +13,7 @@ from etcd_component.inventory.schema import parameters
 from etcd_component.inventory.schema.declarations import Declaration, Level, Parameter
 from etcd_component.inventory.schema.parameters import PARAMETERS
 
-_DRAFT: Final = "http://json-schema.org/draft-07/schema#"
+DRAFT: Final = "http://json-schema.org/draft-07/schema#"
 """What the YAML extensions of editors support."""
 _JINJA: Final = {"type": "string", "pattern": r"\{\{"}
 """Groups that are not clusters may have expressions for Ansible's variables."""
@@ -22,7 +22,7 @@ _JINJA: Final = {"type": "string", "pattern": r"\{\{"}
 def inventory() -> dict[str, Any]:
     """An inventory: groups by name."""
     return {
-        "$schema": _DRAFT,
+        "$schema": DRAFT,
         "title": "Inventory of etcd clusters",
         "description": "Groups by name. Each group whose hosts have an etcd_seq is a cluster.",
         "type": "object",
@@ -94,7 +94,7 @@ def stack() -> dict[str, Any]:
         f"{prefix}{setting.name}": _of_setting(setting) for setting in stack_config.SETTINGS
     }
     return {
-        "$schema": _DRAFT,
+        "$schema": DRAFT,
         "title": "Configuration of a stack with etcd clusters",
         "type": "object",
         "properties": {
@@ -121,7 +121,7 @@ def stack() -> dict[str, Any]:
 def site() -> dict[str, Any]:
     """The file that `ETCD_SITE` names: settings as in a stack, without namespace and encryption."""
     return {
-        "$schema": _DRAFT,
+        "$schema": DRAFT,
         "title": "Settings shared by several stacks",
         "type": "object",
         "properties": {setting.name: setting.schema for setting in stack_config.SETTINGS},

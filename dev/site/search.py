@@ -7,6 +7,7 @@ from typing import Any, Final
 from sphinx.application import Sphinx
 from sphinx.builders.html import StandaloneHTMLBuilder
 
+from etcd_component.cli import explanations
 from etcd_component.manual import entries, log_lines, search, typos, words
 from etcd_component.manual.entries import ManualEntry
 from etcd_component.manual.passages import Passage
@@ -55,7 +56,7 @@ def _entry(entry: ManualEntry) -> dict[str, Any]:
 
 def script() -> str:
     """Return the index and the rules as a script, because a page from a file may fetch no JSON."""
-    index = entries.read()
+    index = entries.read(explanations.read())
     manual = {
         "rules": _rules(),
         "entries": [*map(_entry, index.entries)],

@@ -1,7 +1,6 @@
 """The table of what a cluster's clients must do before and after each kind of edit.
 
-Previews, updates and the manual all use it. `plan.access.client_needs` finds the rows that apply to
-an update, and `make docs` writes the manual's pages.
+Previews and updates print it. `plan.access.client_needs` finds the rows that apply to an update.
 """
 
 from __future__ import annotations

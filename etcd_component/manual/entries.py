@@ -3,11 +3,12 @@
 import functools
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from etcd_component.manual import index, log_lines, pages, passages, words
+from etcd_component.manual.definition import Definition
 from etcd_component.manual.pages import Page
 from etcd_component.manual.passages import Passage
 from etcd_component.manual.topics import ManualPlace
@@ -22,7 +23,7 @@ _PRIORS: Final = {"move-in": 0.75, "programs": 0.75, "reference": 0.65, "alerts"
 
 @dataclass(frozen=True)
 class ManualEntry:
-    """A section without its subsections."""
+    """A section without its subsections, or a group of definitions."""
 
     place: ManualPlace
     title: str
@@ -90,14 +91,15 @@ class SearchIndex:
         return frozenset(words.terms(", ".join(words.SYNONYMS))).union(self.postings)
 
 
-def _entries(searched: list[Page]) -> Iterator[ManualEntry]:
+def _entries(searched: list[Page], defined: Sequence[Definition]) -> Iterator[ManualEntry]:
     questions, links = defaultdict(list), defaultdict(list)
     for text, link in index.questions():
         questions[link].append(Passage(_LINK_MARKUP.sub("", text)))
         for part, target in _LINK_MARKUP.findall(text):
             questions[Page(pages.INDEX).resolve(target)].append(Passage(part))
-    for page in (*searched, pages.by_path()[pages.INDEX]):
-        for text, link in _LINK_MARKUP.findall(page.text):
+    linking = [(page, page.text) for page in (*searched, pages.by_path()[pages.INDEX])]
+    for page, markdown in linking + [(each.place.page, each.meaning) for each in defined]:
+        for text, link in _LINK_MARKUP.findall(markdown):
             links[page.resolve(link)].append(Passage(text))
     for page in searched:
         headings = [Passage(page.topic)]
@@ -114,7 +116,25 @@ def _entries(searched: list[Page]) -> Iterator[ManualEntry]:
             )
 
 
-def read() -> SearchIndex:
-    """Return the index of all pages for operators."""
+def _definition_entries(defined: Sequence[Definition]) -> Iterator[ManualEntry]:
+    """Yield an entry for each group. One for each definition would crowd out the guides."""
+    groups = defaultdict(list)
+    for each in defined:
+        groups[each.place, each.group].append(each.row)
+    for (place, title), rows in groups.items():
+        yield ManualEntry(
+            place,
+            title=f"{place.page.title}: {title}",
+            names=[Passage(title)],
+            context=[Passage(place.page.topic), Passage(place.page.title)],
+            links=[],
+            body=[*passages.split("".join([f"# {title}\n", *rows]))],
+        )
+
+
+def read(defined: Sequence[Definition]) -> SearchIndex:
+    """Return the index of all pages for operators, and of the definitions that belong to them."""
     searched = [page for page in pages.by_path().values() if page.is_searched]
-    return SearchIndex([*_entries(searched)], log_lines.messages())
+    defined = [each for each in defined if each.place.page in searched]
+    found = [*_entries(searched, defined), *_definition_entries(defined)]
+    return SearchIndex(found, log_lines.messages())

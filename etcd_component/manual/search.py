@@ -172,7 +172,7 @@ def search(typed: str, index: SearchIndex) -> list[Hit]:
 
 
 def definitions(name: str) -> list[tuple[Page, str]]:
-    """Return the rows that define a parameter, field, output or finding, as Markdown tables."""
+    """Return the rows that define a parameter, field or output, as Markdown tables."""
     found = []
     for page in pages.by_path().values():
         if page.is_searched:

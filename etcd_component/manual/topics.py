@@ -55,6 +55,12 @@ def from_link(link: str) -> str:
     return ManualPlace(Page(path), anchor).topic
 
 
+def in_reference(topic: str) -> ManualPlace:
+    """Return the place for `PAGE/SECTION` of the reference, without reading any page."""
+    name, _, anchor = topic.partition("/")
+    return ManualPlace(Page(f"docs/reference/{name}.md"), anchor)
+
+
 def _place(name: str, anchor: str) -> ManualPlace | None:
     """Return a section of the page that has this topic, path or URL."""
     page = pages.by_path().get(re.sub(r".*/(?=docs/)", "", name))

@@ -5,7 +5,7 @@ import shlex
 
 import pytest
 
-from etcd_component.cli.arguments import parse
+from etcd_component.cli.arguments import ARGUMENTS, command_parser, parse
 from etcd_component.cli.command_table import COMMANDS
 from tests.docs.pages import PAGES, ROOT, sources
 
@@ -36,7 +36,10 @@ def test_a_named_command_is_accepted(line):
 
 
 @pytest.mark.parametrize("name", COMMANDS)
-def test_the_reference_has_each_command_and_flag(name):
-    page = REFERENCE.read_text()
-    assert f"| `{name}" in page
-    assert [flag for flag in re.findall(r"--\S+", COMMANDS[name][1]) if flag not in page] == []
+def test_the_reference_has_each_command_and_its_help_explains_each_flag(name):
+    assert f"| `{name}" in REFERENCE.read_text()
+    shown = "".join(command_parser(name).format_help().split())
+    for flag in re.findall(r"-\S+", COMMANDS[name][1]):
+        _, meaning, options = ARGUMENTS[flag]
+        assert flag in shown
+        assert "".join((meaning % options).split()) in shown

@@ -4,14 +4,15 @@ import re
 
 import pytest
 
+from etcd_component.cli import explanations
 from etcd_component.manual import entries, log_lines, pages, passages, topics, typos, words
-from etcd_component.manual.search import definitions, search
+from etcd_component.manual.search import WEIGHTS, definitions, search
 from tests.support.instructions.questions import FIRST, LOG_LINES, TYPOS, json_line
 
 
 @pytest.fixture(scope="module")
 def sections():
-    return entries.read()
+    return entries.read(explanations.read())
 
 
 def places(question, sections):
@@ -34,14 +35,35 @@ def test_a_rare_section_is_found_by_its_title(sections):
     assert [e.title for e in entries if e.place.topic not in places(e.title, sections)] == []
 
 
-@pytest.mark.parametrize("page", ["configuration", "status"])
-def test_each_parameter_and_key_of_a_finding_is_found(page, sections):
+def test_each_parameter_is_found(sections):
     """The command shows a name's row above the hits, and the site has only the hits."""
-    names = set(re.findall(r"(?m)^\| `(\w+[-_][\w-]+)` \|", topics.find(page).text))
+    names = set(re.findall(r"(?m)^\| `(\w+[-_][\w-]+)` \|", topics.find("configuration").text))
     assert len(names) > 50
     for name in names:
         assert definitions(name)
         assert any(name in hit.place.text for hit in search(name, sections)), name
+
+
+def test_each_finding_and_rule_is_found_by_its_name_and_by_its_words(sections):
+    for each in explanations.read():
+        title = f"{each.place.page.title}: {each.group}"
+        meaning = pages.without_links(each.meaning)
+        # A few common words, such as "A hand-back was interrupted", rightly find the guides.
+        is_long = len(words.words(meaning)) >= WEIGHTS.quote
+        questions = [meaning if is_long else f"{each.name} {meaning}"]
+        if "-" in each.name:
+            questions.append(each.name)
+        for question in questions:
+            assert title in [hit.title for hit in search(question, sections)], question
+
+
+@pytest.mark.parametrize(
+    ("question", "key"),
+    [("local-clock", "local-clock"), ("drop-in has given the unit a start limit", "start-limit")],
+)
+def test_a_hit_on_a_finding_shows_its_key_and_meaning(question, key, sections):
+    """The site has no other place for them."""
+    assert search(question, sections)[0].passage.startswith(f"`{key}`: ")
 
 
 @pytest.mark.parametrize("name", ["keys", "endpoints", "etcdctl_env"])
@@ -49,7 +71,8 @@ def test_a_field_has_its_row_also_outside_the_reference(name):
     assert "copy-files" in [page.topic for page, _ in definitions(name)]
 
 
-def test_each_excerpt_is_whole_sentences_of_its_section(sections):
+def test_each_excerpt_is_whole_sentences_of_its_section():
+    sections = entries.read([])
     excerpts = [(e, each.excerpt) for e in sections.entries for each in e.body if each.excerpt]
     assert len(excerpts) > 1000
     for entry, excerpt in excerpts:

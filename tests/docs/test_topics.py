@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from dev.released import COMMITS
+from etcd_component.cli import explanations
 from etcd_component.cli.command_table import COMMANDS
 from etcd_component.cli.suggestions import TASKS
 from etcd_component.manual import index, pages, plain_text, topics
@@ -39,6 +40,7 @@ def test_every_topic_that_a_message_or_a_page_names_opens():
     texts = sources() + "".join(page.text for page in pages.by_path().values())
     named = set(re.findall(r"`etcd-cluster help ([a-z][^`\s]*)`", texts)) - COMMANDS.keys()
     assert "certificates" in named
+    named -= {each.name for each in explanations.read()}
     assert [topic for topic in named if not opens(topic) and not definitions(topic)] == []
 
 

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from dev.driver.stack import Stack
+from tests.support.clusters.status_json import violations
 
 
 @dataclass(frozen=True)
@@ -40,6 +41,7 @@ def read_status(stack: Stack, *argv: str) -> StatusReport:
 def assert_status_is_healthy(stack: Stack) -> None:
     report = read_status(stack.patient)
     assert report.exit == 0, report.document
+    assert violations(report.document) == []
 
 
 def apply_edits(stack: Stack, report: StatusReport) -> None:

@@ -9,6 +9,7 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
+from etcd_component.cli import explanations
 from etcd_component.manual import entries, index, pages
 from etcd_component.manual.pages import ROOT
 from etcd_component.manual.search import search
@@ -85,7 +86,7 @@ def link_of(hit):
 
 
 def test_the_site_and_the_command_give_the_same_results(tab):
-    searched = entries.read()
+    searched = entries.read(explanations.read())
     questions = [
         *FIRST,
         *LOG_LINES,
@@ -115,7 +116,7 @@ def test_a_pasted_line_with_a_typo_shows_links_to_sections(tab):
     links = tab.locator("ul.search a")
     links.first.wait_for()
     shown = links.evaluate_all("links => links.map(link => link.getAttribute('href'))")
-    assert shown == [*map(link_of, search(line, entries.read()))]
+    assert shown == [*map(link_of, search(line, entries.read(explanations.read())))]
     links.first.click()
     tab.wait_for_url(re.compile("/docs/"))
     assert "timedatectl" in tab.locator("section:has(> :target)").inner_text()

@@ -10,6 +10,7 @@ from typing import Final
 from etcd_component.cli import arguments, command_table
 from etcd_component.cli.terminal import say, verbatim
 from etcd_component.manual import entries, index, pages, topics
+from etcd_component.manual.definition import Definition
 from etcd_component.manual.plain_text import fill, render
 from etcd_component.manual.search import Hit, definitions, search
 from etcd_component.model.errors import ReportedError
@@ -19,8 +20,11 @@ _USAGE: Final = """\
 etcd-cluster help index           names the pages to read first
 etcd-cluster help TOPIC           shows a page
 etcd-cluster help TOPIC/SECTION   shows one of its sections
+etcd-cluster help NAME            explains a parameter, a finding or a rule
 etcd-cluster help WORD...         searches the manual
 etcd-cluster --help               lists the commands"""
+_ALSO_FINDINGS: Final = ("access", "missed-restore", "split-brain")
+"""The topics that are keys of findings too. Other pages open without loading the findings."""
 
 
 def run(topic: list[str]) -> None:
@@ -36,9 +40,21 @@ def run(topic: list[str]) -> None:
     elif path := topics.find_attachment(typed):
         _display((pages.ROOT / path).read_text("utf-8").removesuffix("\n"))
     elif place := topics.find(typed):
-        _display(_render_page(place, typed, width))
+        defined = _read_definitions() if typed in _ALSO_FINDINGS else []
+        _display("\n\n".join([*_explain(typed, defined, width), _render_page(place, typed, width)]))
     else:
         _display(_render_search_results(typed, width))
+
+
+def _read_definitions() -> list[Definition]:
+    from etcd_component.cli import explanations  # It loads all of the status, which is slow.
+
+    return explanations.read()
+
+
+def _explain(typed: str, defined: list[Definition], width: int) -> list[str]:
+    """Return the explanation of the finding or rule that has this name, if there is one."""
+    return [render(each.text, each.place.page, width) for each in defined if each.name == typed]
 
 
 def _render_contents(width: int) -> str:
@@ -75,7 +91,10 @@ def _render_page(place: topics.ManualPlace, typed: str, width: int) -> str:
 
 
 def _render_search_results(typed: str, width: int) -> str:
-    if not (hits := search(typed, entries.read())):
+    defined = _read_definitions()
+    rows = _explain(typed, defined, width)
+    rows += [render(table, page, width) for page, table in definitions(typed)]
+    if not (hits := search(typed, entries.read(defined))) and not rows:
         similar = difflib.get_close_matches(typed.lower(), topics.names(), 1)
         advice = (
             f"Did you mean `etcd-cluster help {similar[0]}`?" if similar else "Try other words."
@@ -84,17 +103,17 @@ def _render_search_results(typed: str, width: int) -> str:
             f"the manual has nothing about {typed!r}.\n{advice}\n"
             "`etcd-cluster help` lists the topics."
         )
-    rows = [render(table, page, width) for page, table in definitions(typed)]
     anchor = pages.anchor_of(typed)
     if not rows and [hit for hit in hits if hit.place.anchor == anchor] == hits[:1]:
         # The reader has typed the heading of the best section.
         return _render_page(hits[0].place, typed, width)
-    return "\n\n".join([*rows, *(_render_hit(hit, typed, width) for hit in hits)])
+    # Skip an excerpt that repeats the explanation above the hits.
+    repeated = f"`{typed}`:" if rows else ""
+    return "\n\n".join([*rows, *(_render_hit(hit, repeated, width) for hit in hits)])
 
 
-def _render_hit(hit: Hit, typed: str, width: int) -> str:
-    # Skip the excerpt if it repeats the table row that is already printed above the hits.
-    is_new = hit.passage and not (hit.passage.startswith(f"`{typed}`:") and definitions(typed))
+def _render_hit(hit: Hit, repeated: str, width: int) -> str:
+    is_new = hit.passage and not (repeated and hit.passage.startswith(repeated))
     excerpt = [fill(hit.passage, width, "  ", "  ")] if is_new else []
     return "\n".join([fill(hit.title, width), *excerpt, f"  etcd-cluster help {hit.place.topic}"])
 

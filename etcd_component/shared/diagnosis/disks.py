@@ -7,7 +7,13 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis.cause import DiagnosedCause, member_cause
-from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
+from etcd_component.shared.diagnosis.finding_type import (
+    Condition,
+    FindingType,
+    Section,
+    Severity,
+    Trait,
+)
 from etcd_component.shared.io.write_errors import advise_on_inodes
 from etcd_component.shared.operations.operations import Trouble
 from etcd_component.shared.space.disk import advise_on_full_disk
@@ -30,6 +36,7 @@ DISK_SLOW = FindingType(
     Section.DISKS,
     "[A flush of etcd's log](#probes-of-a-machine) takes 0.5 s or more at present. From 0.1 s it"
     " is a note.",
+    severity=Severity.EITHER,
 )
 DISK_HANGS = FindingType(
     "disk-hangs",

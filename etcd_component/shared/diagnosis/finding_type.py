@@ -1,6 +1,6 @@
 """The declaration of a type of finding, which is a problem or note of `etcd-cluster status`.
 
-A type has a key, a row in the manual, and flags that say how the status treats it. Each type is a
+A type has a key, a meaning for users, and flags that say how the status treats it. Each type is a
 constant beside the function that finds it. The defaults suit a note or an ordinary problem. The
 module is in `shared` because the nodes diagnose faults with these types too.
 """
@@ -12,7 +12,7 @@ from enum import Enum, Flag, IntEnum, auto
 
 
 class Section(Enum):
-    """Each value is a heading in docs/reference/status.md."""
+    """The subject of a finding. Each value is the title of a hit in the manual's search."""
 
     REPAIR = "Fixed by a repair"
     REJOIN = "Fixed by a rejoin"
@@ -25,6 +25,14 @@ class Section(Enum):
     POSTGRES = "Findings on PostgreSQL"
     CLIENTS = "Findings on clients"
     UNFINISHED = "Half-done operations"
+
+
+class Severity(Enum):
+    """Whether the findings of a type are problems or notes. Each value completes "It is"."""
+
+    PROBLEM = "a problem"
+    NOTE = "a note"
+    EITHER = "a problem or a note"
 
 
 class Trait(Flag):
@@ -143,10 +151,7 @@ class FindingType:
     """The type's name. `status --json` prints it, so it must never change."""
     section: Section
     meaning: str
-    """The description for the manual, in Markdown.
-
-    `make docs` writes it into the table of `section`.
-    """
+    """What `etcd-cluster help KEY` prints, in Markdown with links relative to docs/reference."""
     traits: Trait = Trait.NONE
     hidden_by: Condition = Condition.NONE
     needs: tuple[str, ...] = ()
@@ -156,3 +161,5 @@ class FindingType:
     """
     urgency: Urgency = Urgency.UNEXPLAINED
     """The finding's minimum urgency. A known fix, an outage or a cause ranks it higher."""
+    severity: Severity = Severity.PROBLEM
+    """Whether its findings set `note`: never, always, or depending on the case."""

@@ -13,7 +13,7 @@ from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis import links
 from etcd_component.shared.diagnosis.cause import DiagnosedCause
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity, Trait
 from etcd_component.shared.operations.operations import Trouble
 
 if TYPE_CHECKING:
@@ -23,7 +23,8 @@ CUT_OFF = FindingType(
     "cut-off",
     Section.MEMBERS,
     "The member is [cut off](../emergencies/troubleshooting.md#the-network-between-nodes) from"
-    " the others.",
+    " the others. It is a note if it may just not be running.",
+    severity=Severity.EITHER,
 )
 PORT_CLOSED = FindingType(
     "port-closed",
@@ -35,7 +36,8 @@ PEER_UNREACHABLE = FindingType(
     "peer-unreachable",
     Section.MEMBERS,
     "[New connections fail](../emergencies/troubleshooting.md#the-network-between-nodes). The"
-    " message says who cannot reach whom.",
+    " message says who cannot reach whom. It is a note if that machine may just be off.",
+    severity=Severity.EITHER,
 )
 NAME_SERVER = FindingType(
     "name-server",

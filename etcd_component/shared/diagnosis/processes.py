@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Action, Command, Remedy, by_hand
 from etcd_component.shared.diagnosis.cause import DiagnosedCause, member_cause
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity
 from etcd_component.shared.diagnosis.machine_readings import OUT_OF_MEMORY, SIGNALLED
 from etcd_component.shared.values.sizes import format_size
 
@@ -40,8 +40,8 @@ START_LIMIT = FindingType(
 ETCD_KILLED = FindingType(
     "etcd-killed",
     Section.PROCESSES,
-    "A note: a signal or the OOM killer has ended etcd within the last hour, and systemd has"
-    " restarted it.",
+    "A signal or the OOM killer has ended etcd within the last hour, and systemd has restarted it.",
+    severity=Severity.NOTE,
 )
 
 _AT_LIMIT = 0.95

@@ -1,8 +1,8 @@
 """The rules that `table` reads: which operations must wait for another, or for a fault's fix.
 
 The first row that applies decides, and an operation that no row names may run.
-docs/reference/half-done.md is generated from these rows. tests/unit/table requires that each
-operation which a row refuses is really refused somewhere.
+`etcd-cluster help RULE` and the table in docs/reference/half-done.md are made from these rows.
+tests/unit/table requires that each operation which a row refuses is really refused somewhere.
 
 A *hand-back* returns an adopted cluster to the tool that ran it before (the former tool).
 """

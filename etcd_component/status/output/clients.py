@@ -60,7 +60,7 @@ def _cells(row: ServerRow, report: ClientsReport) -> tuple[str, ...]:
 
 
 def server_json(row: ServerRow) -> dict[str, Any]:
-    """Return a server with the keys that docs/reference/status.md lists."""
+    """Return a server with the keys that docs/schema/status.json describes."""
     end = datetime.fromtimestamp(row.end, UTC).isoformat() if row.end else None
     return {
         "client": row.client,

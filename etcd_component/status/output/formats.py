@@ -234,7 +234,7 @@ def edits(report: Report) -> Iterator[str]:
 
 
 def as_json(stack: str, reports: Sequence[Report], **counted: bool) -> dict[str, Any]:
-    """Return the reports as JSON, with the keys that docs/reference/status.md lists.
+    """Return the reports as JSON, with the keys that docs/schema/status.json describes.
 
     `counted` holds the arguments for `Report.exit_status`.
     """

@@ -91,7 +91,7 @@ def _member(server: Server, scope: Scope) -> str:
 
 
 def scope_json(row: ScopeRow) -> dict[str, Any]:
-    """Return a scope with the keys that docs/reference/status.md lists."""
+    """Return a scope with the keys that docs/schema/status.json describes."""
     scope = row.scope
     return {
         "scope": scope.name,

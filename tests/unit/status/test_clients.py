@@ -19,7 +19,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import servers
 from etcd_component.status.output import formats
 from etcd_component.status.postgres import with_postgres
-from tests.unit.helpers.source_code import PACKAGE
+from tests.support.clusters.status_json import violations
 from tests.unit.status.client_servers import (
     ADDRESS,
     FILE,
@@ -154,11 +154,10 @@ def test_nothing_unseen_is_called_healthy(well, seen):
     assert "Clients: no server was inspected" in text
 
 
-def test_every_key_of_the_json_is_documented(seen):
-    document = formats.as_json("prod", [report(seen, server())])["clusters"][0]["clients"]
-    page = (PACKAGE.parent / "docs/reference/status.md").read_text()
-    section = page.partition("### Files of clients")[2].partition("###")[0]
-    assert not [key for key in (*document, *document["servers"][0]) if f"`{key}`" not in section]
+def test_the_json_fits_its_schema(seen):
+    document = formats.as_json("prod", [report(seen, server("CA", outdated=(FILE,)))])
+    assert document["clusters"][0]["clients"]["findings"]
+    assert violations(document) == []
 
 
 def test_a_rejected_login_is_cured_by_an_update(seen):

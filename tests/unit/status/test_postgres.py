@@ -15,7 +15,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.output import formats
 from etcd_component.status.postgres import with_postgres
-from tests.unit.helpers.source_code import PACKAGE
+from tests.support.clusters.status_json import violations
 from tests.unit.status.observations import (
     NO_LEADER,
     off,
@@ -317,13 +317,12 @@ def test_a_hundred_scopes_stay_a_screen(well, kinds):
 
 
 @pytest.mark.parametrize("flag", [False, True])
-def test_the_json_is_documented_and_has_the_exit_status(seen, monkeypatch, capsys, flag):
+def test_the_json_fits_its_schema_and_has_the_exit_status(seen, monkeypatch, capsys, flag):
     monkeypatch.setattr(command, "status", lambda *_, **__: [report(seen, led_by(version="4.1.0"))])
     status = command.run("prod", print_json=True, no_ssh=False, fail_on_postgres=flag)
     printed = capsys.readouterr().out
     assert status == json.loads(printed)["exit"] == flag
-    page = (PACKAGE.parent / "docs/reference/status.md").read_text()
-    assert [key for key in re.findall(r'"(\w+)": ', printed) if f"`{key}`" not in page] == []
+    assert violations(json.loads(printed)) == []
 
 
 @pytest.mark.parametrize("scope", [replace(MAIN, is_failsafe=True), led_by(is_paused=True)])

@@ -200,10 +200,8 @@ def test_each_trouble_has_a_cell_and_so_a_check_that_observes_it():
     assert {each for cell in REFUSED + NOT_ADVISED for each in cell.row.when} >= {*Trouble}
 
 
-def test_a_search_for_a_name_finds_one_row_and_the_manual():
+def test_a_search_for_a_name_finds_one_row():
     source = Path(table_rows.__file__).read_text()
-    page = (Path(__file__).parents[3] / "docs/reference/half-done.md").read_text()
     for row in table_rows.ROWS:
         assert re.fullmatch(r"[a-z]+(-[a-z]+)+", row.name)
         assert source.count(f'"{row.name}"') == 1
-        assert f"| `{row.name}` |" in page

@@ -6,7 +6,7 @@ from dataclasses import replace
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.advice.text import change_in_both
 from etcd_component.shared.backups.backup import is_overdue, is_unverified
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity
 from etcd_component.shared.machine.node_services import BACKUP
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
@@ -29,6 +29,7 @@ BACKUP_FAILED = FindingType(
     "backup-failed",
     Section.DATABASE,
     "[Backups fail](../operations/backup.md#when-backups-fail). A single failure is a note.",
+    severity=Severity.EITHER,
 )
 
 _BACKUP = Command("etcd-cluster backup")

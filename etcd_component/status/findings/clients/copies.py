@@ -11,7 +11,7 @@ from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.model.expiry import describe_expiry, expires_soon
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.access.former_files import OutdatedFiles
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity, Urgency
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.results import StatusFinding
 from etcd_component.text.words import some_of
@@ -19,19 +19,24 @@ from etcd_component.text.words import some_of
 OUTDATED = FindingType(
     "copy-outdated",
     Section.CLIENTS,
-    "A note: a client without `hosts` may still have former endpoints or a former certificate.",
+    "A client without `hosts` may still have former endpoints or a former certificate.",
+    severity=Severity.NOTE,
 )
 STRANDED = FindingType(
     "copy-stranded",
     Section.CLIENTS,
-    "The same note once none of those endpoints is left, so that the program could not start.",
+    "A client without `hosts` may still have only former endpoints, so that its program could not"
+    " start. See [files that you copy](#files-that-you-copy).",
     urgency=Urgency.OUTAGE,
+    severity=Severity.NOTE,
 )
 EXPIRING = FindingType(
     "copy-expiring",
     Section.CLIENTS,
-    "The same note from 30 days before that certificate expires.",
+    "A client without `hosts` may still have a former certificate, which expires within 30 days or"
+    " has expired. See [files that you copy](#files-that-you-copy).",
     urgency=Urgency.OUTAGE,
+    severity=Severity.NOTE,
 )
 
 

@@ -11,7 +11,7 @@ from etcd_component.plan.delivery.reachability_problems import (
     describe_failures,
 )
 from etcd_component.plan.delivery.verification import ServerObstacle
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity, Urgency
 from etcd_component.shared.protocol.delivery import Probe, ProbeFailure
 from etcd_component.status.findings.clients.view import ClientsView
 from etcd_component.status.results import ServerRow, StatusFinding
@@ -23,6 +23,7 @@ UNREACHABLE = FindingType(
     "A server cannot reach a voter that serves, or with `use_proxies` a proxy. It is a note if the"
     " server reaches two others, because a site may be closed on purpose.",
     urgency=Urgency.OTHER,
+    severity=Severity.EITHER,
 )
 CUT_OFF = FindingType(
     "server-cut-off",

@@ -11,7 +11,13 @@ from etcd_component.advice.text import Text
 from etcd_component.model import Client
 from etcd_component.model.expiry import describe_expiry, expires_soon
 from etcd_component.plan.delivery.verification import Reason, ServerObstacle
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
+from etcd_component.shared.diagnosis.finding_type import (
+    FindingType,
+    Section,
+    Severity,
+    Trait,
+    Urgency,
+)
 from etcd_component.shared.protocol.delivery import CERTIFICATE, PASSWORD, USER
 from etcd_component.status.findings.clients.reachability import is_cut_off_by_network
 from etcd_component.status.findings.clients.view import ClientsView
@@ -54,8 +60,9 @@ NEEDS_RELOAD = FindingType(
 CHANGED = FindingType(
     "server-changed",
     Section.CLIENTS,
-    "A note: Patroni's files have changed since it was seen to load them. A reload by hand is not"
+    "Patroni's files have changed since it was seen to load them. A reload by hand is not"
     " seen, so the note stays until Patroni restarts or an update reloads it.",
+    severity=Severity.NOTE,
 )
 EXPIRING = FindingType(
     "server-expiring",
@@ -71,7 +78,9 @@ UNLISTED = FindingType(
 REMARK = FindingType(
     "server-note",
     Section.CLIENTS,
-    "A note: for example, a Patroni there has another scope or DCS, and is left alone.",
+    "A remark on a server, such as that a Patroni there has another scope or DCS, and is left"
+    " alone.",
+    severity=Severity.NOTE,
 )
 
 _TYPES = {

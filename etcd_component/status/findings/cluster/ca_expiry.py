@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
 
 from etcd_component.model.expiry import EXPIRY_DAYS
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity, Trait
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.pki.certificates import Certificate
 from etcd_component.shared.values.times import DAY
@@ -13,9 +13,10 @@ from etcd_component.status.results import ClusterView, StatusFinding
 CA_EXPIRING = FindingType(
     "ca-expiring",
     Section.OTHER,
-    "A note: [the CA](../operations/certificates.md) or one above it expires within 30 days, or"
+    "[The CA](../operations/certificates.md) or one above it expires within 30 days, or"
     " one above it has expired.",
     traits=Trait.NOT_IN_PREVIEW,
+    severity=Severity.NOTE,
 )
 
 

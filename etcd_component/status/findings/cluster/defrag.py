@@ -4,7 +4,13 @@ from collections.abc import Iterable, Iterator
 
 from etcd_component.advice.remedy import Action, Manual, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
+from etcd_component.shared.diagnosis.finding_type import (
+    Condition,
+    FindingType,
+    Section,
+    Severity,
+    Trait,
+)
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, DefragFacts
 from etcd_component.status.results import ClusterView, Row, StatusFinding
 
@@ -22,6 +28,7 @@ DEFRAG_FAILED = FindingType(
     "The timer [leaves work undone](../operations/defrag.md); the message says why. It is a"
     " note until 15 runs have failed.",
     traits=Trait.SYMPTOM,
+    severity=Severity.EITHER,
 )
 
 _PATIENCE = 15

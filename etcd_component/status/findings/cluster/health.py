@@ -23,6 +23,7 @@ from etcd_component.shared.diagnosis.finding_type import (
     Condition,
     FindingType,
     Section,
+    Severity,
     Trait,
     Urgency,
 )
@@ -36,12 +37,14 @@ RBAC_OFF = FindingType(
     Section.REPAIR,
     "Authentication was disabled. In a cluster adopted without it, this is only a note.",
     traits=Trait.INDEPENDENT_OF_DISK,
+    severity=Severity.EITHER,
 )
 RBAC_ON = FindingType(
     "rbac-on",
     Section.OTHER,
     "Authentication was enabled by hand in a cluster that was adopted without it. Set `etcd_auth:"
     " true`.",
+    severity=Severity.NOTE,
 )
 NO_LIST = FindingType(
     "no-list",
@@ -70,15 +73,17 @@ ACCESS = FindingType(
 UNMANAGED = FindingType(
     "unmanaged",
     Section.OTHER,
-    "A note: etcd has [unmanaged users or"
+    "etcd has [unmanaged users or"
     " roles](../clients/access.md#users-and-roles-missing-from-the-inventory).",
+    severity=Severity.NOTE,
 )
 REMOVED_ACCESS = FindingType(
     "removed-access",
     Section.OTHER,
-    "A note: etcd has a user or role that the stack has removed. It was created again by hand, or"
+    "etcd has a user or role that the stack has removed. It was created again by hand, or"
     " [a restore has kept it](../emergencies/restore.md#access-after-a-restore).",
     hidden_by=Condition.UPDATE,
+    severity=Severity.NOTE,
 )
 
 _AUTH_ON = Remedy("set {edit}", edit=Edit("etcd_auth", value=True), up=UP)

@@ -3,14 +3,15 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.remedy import NO_REMEDY, UP, Remedy
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity
 from etcd_component.status.results import ClusterView, StatusFinding
 
 LEADER_ZONE = FindingType(
     "leader-zone",
     Section.MEMBERS,
-    "A note: the leader is outside [its zone](../plan/sizing.md#the-leaders-zone). Run `pulumi"
+    "The leader is outside [its zone](../plan/sizing.md#the-leaders-zone). Run `pulumi"
     " up` once a voter there is healthy.",
+    severity=Severity.NOTE,
 )
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity, Trait
 from etcd_component.status.results import ClusterView, StatusFinding
 from etcd_component.text.words import join_words
 
@@ -13,6 +13,7 @@ NOT_PROBED = FindingType(
     "Parts of the node's report were late or have failed. It is a note, unless the unit, the"
     " mounts or the data are unknown.",
     traits=Trait.SYMPTOM,
+    severity=Severity.EITHER,
 )
 
 _ESSENTIAL_PROBES = {"mounts", "data", "unit"}

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity
 from etcd_component.shared.values.times import SKEW, format_age
 from etcd_component.status.results import ClusterView, Row, StatusFinding
 
@@ -12,6 +12,7 @@ LOCAL_CLOCK = FindingType(
     Section.PROCESSES,
     "This machine's clock is more than ten minutes from those of most nodes. It is a note, unless"
     " their certificates are invalid here.",
+    severity=Severity.EITHER,
 )
 
 

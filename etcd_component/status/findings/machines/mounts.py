@@ -4,7 +4,7 @@ import shlex
 from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_hand
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity, Trait
 from etcd_component.shared.protocol.facts import HiddenData
 from etcd_component.shared.values.times import format_utc
 from etcd_component.status.results import ClusterView, Row, StatusFinding
@@ -22,6 +22,7 @@ HIDDEN_DATA = FindingType(
     Section.DISKS,
     "A mount [hides a member's data](../plan/nodes.md#data-under-a-mount). It is a note if that"
     " is a copy of the same member.",
+    severity=Severity.EITHER,
 )
 
 

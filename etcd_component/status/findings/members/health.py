@@ -16,7 +16,13 @@ from etcd_component.advice.remedy import (
 )
 from etcd_component.advice.text import Text
 from etcd_component.model.expiry import EXPIRY_DAYS
-from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
+from etcd_component.shared.diagnosis.finding_type import (
+    Condition,
+    FindingType,
+    Section,
+    Severity,
+    Trait,
+)
 from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.pki.certificates import has_postdated_issuer, issuer_end
 from etcd_component.shared.space.defrag import is_full, is_tight
@@ -96,7 +102,10 @@ NOT_HEALTHY = FindingType(
     hidden_by=Condition.FAILED_DISK | Condition.FAILED_PEER_DISK,
 )
 VIA_NODE = FindingType(
-    "via-node", Section.OTHER, "A note: the member's client port is reachable only through a node."
+    "via-node",
+    Section.OTHER,
+    "The member's client port is reachable only through a node.",
+    severity=Severity.NOTE,
 )
 VERSION_RUNNING = FindingType(
     "version-running",

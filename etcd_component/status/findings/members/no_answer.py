@@ -4,7 +4,13 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy, by_hand
 from etcd_component.advice.text import change_in_both
-from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
+from etcd_component.shared.diagnosis.finding_type import (
+    Condition,
+    FindingType,
+    Section,
+    Severity,
+    Trait,
+)
 from etcd_component.ssh.diagnosis.failures import closed_port_advice
 from etcd_component.status.results import ClusterView, Row, StatusFinding
 from etcd_component.text.words import join_words
@@ -26,8 +32,9 @@ NOT_INSPECTED = FindingType(
 SSH_LIMIT = FindingType(
     "ssh-limit",
     Section.OTHER,
-    "A note: `ufw limit` on the node can stop an update half-way.",
+    "`ufw limit` on the node can stop an update half-way.",
     traits=Trait.PRINTED_ONCE,
+    severity=Severity.NOTE,
 )
 
 _WAIT = Manual(Action.LOOK, "if the network has only just come back, check again in two minutes")

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity
 from etcd_component.state.records.disconnects import UNTRIED
 from etcd_component.status.results import RUN_UPDATE, ClusterView, StatusFinding
 
@@ -12,6 +12,7 @@ DISCONNECT_PENDING = FindingType(
     "A member needs a restart to end"
     " [the watches of removed access](../clients/access.md#end-open-connections-and-watches)."
     " A note if an update has yet to try closing its connections.",
+    severity=Severity.EITHER,
 )
 
 

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.remote_agent import agent_file
-from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section
+from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Severity
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.shared.values.parsing import from_base64
@@ -82,9 +82,10 @@ FENCE = FindingType(
     "fence",
     Section.REPAIR,
     "The units of the [fence](../emergencies/restore.md#fencing-after-a-restore) are missing,"
-    " stopped or modified.",
+    " stopped or modified. It is a note if the next update installs them anyway.",
     hidden_by=Condition.CHANGING_FILES,
     needs=("unit",),
+    severity=Severity.EITHER,
 )
 FORMER_TOOL = FindingType(
     "former-tool",
@@ -96,7 +97,8 @@ FORMER_TOOL = FindingType(
 FORMER_FILES = FindingType(
     "former-files",
     Section.OTHER,
-    "A note: the former tool has rewritten files that the member does not use.",
+    "The former tool has rewritten files that the member does not use.",
+    severity=Severity.NOTE,
 )
 
 _MAX_DIFF_LINES = 6

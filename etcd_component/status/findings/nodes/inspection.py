@@ -8,7 +8,13 @@ from collections.abc import Iterator
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.shared.adoption.adoption_record import FINISHED, SWITCHED
-from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
+from etcd_component.shared.diagnosis.finding_type import (
+    Condition,
+    FindingType,
+    Section,
+    Severity,
+    Trait,
+)
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, Facts
 from etcd_component.status.collect.desired import Files
 from etcd_component.status.findings.members.next_start import start_findings
@@ -35,9 +41,10 @@ OWNER = FindingType(
 DEPENDENT_UNIT = FindingType(
     "dependent-unit",
     Section.PROCESSES,
-    "A note: [another unit depends on etcd's](../plan/nodes.md#units-that-depend-on-etcds), so"
+    "[Another unit depends on etcd's](../plan/nodes.md#units-that-depend-on-etcds), so"
     " systemd may stop it together with the member.",
     traits=Trait.PRINTED_ONCE,
+    severity=Severity.NOTE,
 )
 PROGRAM = FindingType(
     "program",

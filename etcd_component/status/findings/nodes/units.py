@@ -9,7 +9,13 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Command, Manual, Remedy
-from etcd_component.shared.diagnosis.finding_type import Condition, FindingType, Section, Trait
+from etcd_component.shared.diagnosis.finding_type import (
+    Condition,
+    FindingType,
+    Section,
+    Severity,
+    Trait,
+)
 from etcd_component.shared.members.divergence import PROBLEM
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.findings.members.quorum_advice import advise_on_lost_quorum
@@ -64,7 +70,12 @@ UNIT_NOT_LOADED = FindingType(
     "The unit was edited without `daemon-reload`.",
     hidden_by=Condition.CHANGING_FILES,
 )
-DROP_IN = FindingType("drop-in", Section.OTHER, "A note: a drop-in changes the unit.")
+DROP_IN = FindingType(
+    "drop-in",
+    Section.OTHER,
+    "A drop-in changes the unit.",
+    severity=Severity.NOTE,
+)
 
 _LACKS_ADDRESS = "cannot assign requested address"
 _ON_THE_NODE = {

@@ -20,7 +20,13 @@ from etcd_component.advice.remedy import (
 )
 from etcd_component.advice.text import Text, join
 from etcd_component.plan.destroy import erased_members
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
+from etcd_component.shared.diagnosis.finding_type import (
+    FindingType,
+    Section,
+    Severity,
+    Trait,
+    Urgency,
+)
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.operations.row import Outcome
@@ -33,11 +39,13 @@ UNFINISHED = {
     operation: FindingType(
         f"{operation.value}-unfinished",
         Section.UNFINISHED,
-        f"The {operation.noun} has not finished.",
+        f"The {operation.noun} has not finished. It is a note if only a node shows that, and the"
+        " state does not.",
         # A preview omits these findings, because its planned resources show the unfinished work. A
         # hand-back is the exception, because no update finishes it.
         traits=Trait.NONE if operation is Operation.HAND_BACK else Trait.NOT_IN_PREVIEW,
         urgency=Urgency.UNFINISHED,
+        severity=Severity.EITHER,
     )
     for operation in Operation
 }

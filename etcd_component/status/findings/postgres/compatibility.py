@@ -6,7 +6,7 @@ from etcd_component.advice.clients import FIXED_PATRONI
 from etcd_component.advice.database_servers import BEFORE_RESTART
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Urgency
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity, Urgency
 from etcd_component.shared.patroni import compatibility, learners
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
@@ -23,15 +23,17 @@ TOO_OLD = FindingType(
 FRAGILE = FindingType(
     "patroni-fragile",
     Section.POSTGRES,
-    "A note: a member's"
+    "A member's"
     " [release of Patroni](../clients/patroni.md#supported-versions-of-patroni) may demote its"
     " primary when etcd's leader stalls, or Patroni can pick a learner that is not hidden.",
+    severity=Severity.NOTE,
 )
 SHORT_TIMES = FindingType(
     "patroni-times",
     Section.POSTGRES,
     "An election in etcd may outlast the scope's `retry_timeout`. In failsafe mode it is a note.",
     urgency=Urgency.OTHER,
+    severity=Severity.EITHER,
 )
 
 

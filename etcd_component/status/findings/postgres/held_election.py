@@ -4,7 +4,13 @@ from collections.abc import Iterator
 
 from etcd_component.advice.database_servers import WITH_CONFIGURATION
 from etcd_component.advice.remedy import Action, by_hand
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
+from etcd_component.shared.diagnosis.finding_type import (
+    FindingType,
+    Section,
+    Severity,
+    Trait,
+    Urgency,
+)
 from etcd_component.shared.patroni.election_hold import HOW_TO_END
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
@@ -17,6 +23,7 @@ ELECTION_HELD = FindingType(
     " a client's declaration suggests that the scope exists.",
     traits=Trait.OUTAGE,
     urgency=Urgency.OUTAGE,
+    severity=Severity.EITHER,
 )
 
 

@@ -8,7 +8,13 @@ from etcd_component.advice.clients import FIXED_PATRONI
 from etcd_component.advice.remedy import Action, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import lists_members_without_login
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
+from etcd_component.shared.diagnosis.finding_type import (
+    FindingType,
+    Section,
+    Severity,
+    Trait,
+    Urgency,
+)
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
@@ -56,7 +62,12 @@ TWO_PRIMARIES = FindingType(
     "Several members report that they run as the primary.",
     urgency=Urgency.SPLIT_BRAIN,
 )
-PAUSED = FindingType("scope-paused", Section.POSTGRES, "A note: Patroni does no failover.")
+PAUSED = FindingType(
+    "scope-paused",
+    Section.POSTGRES,
+    "Patroni does no failover.",
+    severity=Severity.NOTE,
+)
 
 CUT_OFF = frozenset({SILENT, NO_MEMBERS, LEADER_SILENT})
 """The findings that mean that Patroni does not reach etcd, so its keys may be outdated."""

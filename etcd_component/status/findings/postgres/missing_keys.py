@@ -6,7 +6,7 @@ from etcd_component.advice import database_servers
 from etcd_component.advice.clients import FIXED_PATRONI
 from etcd_component.advice.remedy import NO_REMEDY, Action, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section
+from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres.view import PostgresView
@@ -19,12 +19,14 @@ UNREADABLE = FindingType(
 NOT_SEARCHED = FindingType(
     "scopes-not-searched",
     Section.POSTGRES,
-    "A note: a prefix has too many other keys to search it for undeclared scopes.",
+    "A prefix has too many other keys to search it for undeclared scopes.",
+    severity=Severity.NOTE,
 )
 NO_KEYS = FindingType(
     "scope-no-keys",
     Section.POSTGRES,
-    "A note: no scope has keys below the prefix of a client of the kind `patroni`.",
+    "No scope has keys below the prefix of a client of the kind `patroni`.",
+    severity=Severity.NOTE,
 )
 
 

@@ -6,7 +6,13 @@ from etcd_component.advice import database_servers
 from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import ROOT
-from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Trait, Urgency
+from etcd_component.shared.diagnosis.finding_type import (
+    FindingType,
+    Section,
+    Severity,
+    Trait,
+    Urgency,
+)
 from etcd_component.shared.diagnosis.rejections import (
     HANDSHAKE,
     LOGIN,
@@ -21,27 +27,33 @@ from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import StatusFinding
 from etcd_component.text.words import some_of
 
+_ONLY_A_NOTE = " It is a note if the leader has renewed its lease since."
+
 LOGIN_REJECTED = FindingType(
     "patroni-login",
     Section.POSTGRES,
     "etcd rejects the password of a user that may write the scope, or a user that it does not have."
-    " That demotes the primary, also in failsafe mode.",
+    " That demotes the primary, also in failsafe mode." + _ONLY_A_NOTE,
     traits=Trait.LOCKOUT,
     urgency=Urgency.CAUSE,
+    severity=Severity.EITHER,
 )
 HANDSHAKE_FAILED = FindingType(
     "patroni-handshake",
     Section.POSTGRES,
-    "TLS handshakes fail, as when Patroni lacks a CA. The message has addresses and reason.",
+    "TLS handshakes fail, as when Patroni lacks a CA. The message has addresses and reason."
+    + _ONLY_A_NOTE,
     traits=Trait.LOCKOUT,
     urgency=Urgency.CAUSE,
+    severity=Severity.EITHER,
 )
 WRITE_DENIED = FindingType(
     "patroni-permission",
     Section.POSTGRES,
-    "etcd denies writes to the scope's keys.",
+    "etcd denies writes to the scope's keys." + _ONLY_A_NOTE,
     traits=Trait.LOCKOUT,
     urgency=Urgency.CAUSE,
+    severity=Severity.EITHER,
 )
 
 _TYPES = {LOGIN: LOGIN_REJECTED, HANDSHAKE: HANDSHAKE_FAILED, PERMISSION: WRITE_DENIED}

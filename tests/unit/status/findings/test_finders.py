@@ -1,18 +1,20 @@
-"""Each finding is declared once, is documented, and comes from a function on the one list."""
+"""Each finding is declared once, with its severity, and comes from a function on the one list."""
 
 import ast
 import functools
+import importlib
 import inspect
-import re
 
 import pytest
 
-from dev.reference.findings_page import declared_types
-from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
+from etcd_component.shared.diagnosis.finding_type import Severity
+from etcd_component.status.catalogue import declared_types
 from etcd_component.status.findings.finders import FINDERS, FinderStage
-from etcd_component.status.findings.operations.unfinished import UNFINISHED
-from etcd_component.status.results import RemedyKind, StatusFinding
+from etcd_component.status.results import StatusFinding
 from tests.unit.helpers.source_code import PACKAGE, called, imports, sources, walk
+
+MAKERS = {"StatusFinding", "DiagnosedCause", "repair_finding", "rejoin_finding"}
+LITERALS = {"True": Severity.NOTE, "False": Severity.PROBLEM}
 
 
 def trees(*folders):
@@ -99,19 +101,23 @@ def test_every_type_is_a_constant_with_its_own_key_and_is_used():
     assert constants <= used_names(found)
 
 
-def test_every_finding_is_documented():
-    page = (PACKAGE.parent / "docs/reference/status.md").read_text()
-    documented = {
-        key
-        for line in page.splitlines()
-        if line.startswith("| `")
-        for key in line.split("|")[1].split("`")[1::2]
-    }
-    half_done = {*INTERRUPTIBLE, Operation.REPAIR} - {Operation.DEFRAG}
-    keys = {each.key for each in (*declared_types(), *map(UNFINISHED.get, half_done))}
-    assert len(keys) > 90
-    assert keys <= documented, "run `make docs`"
-    assert {remedy.value for remedy in RemedyKind} <= set(re.findall(r"`(\w+)`", page))
+def severities_in_use():
+    """Yield the type and the severity of each finding that is made with a constant type."""
+    for path, tree in trees("status/findings/", "shared/diagnosis/").items():
+        name = f"{PACKAGE.name}.{path.removesuffix('.py').replace('/', '.')}"
+        constants = vars(importlib.import_module(name))
+        for node in walk(tree):
+            if called(node) in MAKERS and (type_ := constants.get(ast.unparse(node.args[0]))):
+                note = [each.value for each in node.keywords if each.arg in {"note", "is_note"}]
+                literal = ast.unparse(note[0]) if note else "False"
+                yield type_, LITERALS.get(literal, Severity.EITHER)
+
+
+def test_a_type_declares_the_severity_that_its_findings_have():
+    found = {*severities_in_use()}
+    assert len(found) > 90
+    wrong = {type_.key for type_, used in found if type_.severity not in {used, Severity.EITHER}}
+    assert not wrong
 
 
 def test_a_type_needs_only_parts_that_a_node_reports():

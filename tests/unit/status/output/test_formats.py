@@ -5,8 +5,6 @@ from __future__ import annotations
 import dataclasses
 import json
 import sys
-from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -18,6 +16,7 @@ from etcd_component.status.collect import desired
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.output import formats
 from etcd_component.status.results import ExitStatus, Report
+from tests.support.clusters.status_json import violations
 from tests.unit.helpers.program.recording import PASSWORD, cluster
 from tests.unit.status.observations import (
     exported,
@@ -58,20 +57,20 @@ def test_the_table_fits_a_terminal_and_has_no_control_characters(three: DesiredC
     assert "\x1b[1;33m" in formats.as_text([everything_wrong(three)], width=100, colour=True)
 
 
-def test_the_json_output_is_documented_and_contains_no_secret(three: DesiredCluster) -> None:
+def test_the_json_output_fits_its_schema_and_contains_no_secret(three: DesiredCluster) -> None:
     document = formats.as_json("test", [analyze(healthy(three)), everything_wrong(three)])
     assert document["exit"] == 1
     assert [entry["exit"] for entry in document["clusters"]] == [0, 1]
-    page = (Path(__file__).parents[4] / "docs/reference/status.md").read_text()
-
-    def keys(value: Any) -> set[str]:
-        if isinstance(value, dict):
-            return {*value, *(key for each in value.values() for key in keys(each))}
-        return {key for each in value for key in keys(each)} if isinstance(value, list) else set()
-
-    assert {key for key in keys(document) if f"`{key}`" not in page} == set()
+    assert violations(document) == []
     for secret in (PASSWORD, "OPENSSH", "privateKeyPem"):
         assert secret not in json.dumps(document)
+
+
+def test_the_schema_refuses_a_key_that_it_does_not_describe(three: DesiredCluster) -> None:
+    document = formats.as_json("test", [analyze(healthy(three))])
+    document["clusters"][0]["members"][0]["colour"] = "red"
+    (violation,) = violations(document)
+    assert "colour" in violation
 
 
 def test_a_wrong_command_line_has_another_exit_status_than_a_lost_quorum(

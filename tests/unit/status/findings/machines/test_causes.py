@@ -1,7 +1,6 @@
 """The causes that a node's readings show, and what the status makes of missing readings."""
 
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
@@ -63,7 +62,6 @@ def test_the_cause_comes_first_and_alone_has_steps(three, key, seen):
     assert (first.member, first.key, first.kind) == ("etcd-2", key, RemedyKind.MANUAL)
     assert first.steps
     assert not any(each.steps for each in others)
-    assert f"`{key}`" in (Path(__file__).parents[5] / "docs/reference/status.md").read_text()
 
 
 @pytest.mark.parametrize(
