@@ -127,6 +127,14 @@ def test_the_drill():
     assert addresses(todo) == {"10"}
 
 
+def test_the_drill_on_own_machines_names_its_stack_and_takes_no_backups():
+    init, copy, edit, restore, destroy = documented.drill_on_own_machines()
+    assert "--stack drill" in init
+    assert copy.endswith("> drill.db\n")
+    assert "etcd_backup: false" in edit
+    assert {*re.findall(r"etcd-cluster \w+ ?(\w*)", restore + destroy)} == {"drill"}
+
+
 def test_the_commands_on_a_node():
     todo = documented.on_a_node()
     assert outline(todo) == "file stored export endpoint revision compact defrag alarm snapshot"

@@ -117,6 +117,11 @@ def drill(subnet: str) -> list[Step]:
     return _steps_in(subnet, _text("operations/drill.md"))
 
 
+def drill_on_own_machines() -> list[str]:
+    """The blocks that create the project, copy a backup, edit, restore and destroy."""
+    return _blocks("operations/drill.md#on-your-own-machines", "shell|yaml")
+
+
 def on_a_node() -> list[Step]:
     """Log in, cure NOSPACE and save a snapshot, with etcdctl alone."""
     return steps(_text("emergencies/on-call.md#on-a-node-without-pulumi-and-its-state"))
