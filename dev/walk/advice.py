@@ -16,7 +16,11 @@ _ADDRESS = r"\d+\.\d+\.\d+\.\d+"
 
 
 def edited(cluster: Cluster, text: str, addresses: Mapping[int, str]) -> Cluster:
-    """The inventory with every edit that the text proposes for its hosts or its restore."""
+    """The inventory with every edit that the text proposes for its hosts or its restore.
+
+    The edits for a machine that is gone for good are skipped, because only a person knows that.
+    """
+    text = re.split(r"(?m)^Only if (?:a machine is gone|too few machines)", text)[0]
     seqs = {addresses[host.node]: seq for seq, host in cluster.members.items()}
     for address, line in re.findall(rf"({_ADDRESS}): (\{{ etcd_seq: .*?\}})", text):
         values = {name.removeprefix("etcd_"): value for name, value in yaml.safe_load(line).items()}

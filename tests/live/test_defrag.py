@@ -84,7 +84,7 @@ def test_data_just_below_the_warning_is_named_and_a_higher_quota_helps(
     write_until(80, "/app/")  # A defragmentation packs the pages about 3 % tighter.
     write_until(84, "/deleted/")
     client("del", "/deleted/", "--prefix")
-    assert "raise etcd_quota" in " ".join(stack.status().text.split())
+    assert "etcd_quota: 48MiB" in " ".join(stack.status().text.split())
 
     printed = " ".join(stack.action("defrag", "--compact").split())
     assert 75 <= client.statuses()[0]["dbSize"] * 100 / (32 << 20) < 80

@@ -20,6 +20,16 @@ def propose_edit(size: int) -> Edit:
     return Edit("etcd_quota", f"{size * 5 // 4 // MIB + 2}MiB")
 
 
+def propose_raise(quota: int) -> Edit:
+    """Return the edit of `etcd_quota` for a database that fills `quota`: half as much again.
+
+    The database is then below the share of the quota at which the status warns.
+    """
+    mib = -(-quota * 3 // (2 * MIB))
+    gib, rest = divmod(mib, 1024)
+    return Edit("etcd_quota", f"{mib}MiB" if rest else f"{gib}GiB")
+
+
 def lowering_objection(name: str, size: int, present: int, desired: int) -> str:
     """Return why the quota of `name` must not change to `desired`, or "" if it may.
 

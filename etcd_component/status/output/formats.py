@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from itertools import compress
 from typing import Any
 
-from etcd_component.advice.remedy import Action, Command, Edit, EditKind, Manual, Step
+from etcd_component.advice.remedy import Command, Edit, EditKind, Step
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, render
 from etcd_component.shared.io.printable import printable
@@ -17,7 +17,7 @@ from etcd_component.status.findings.backups.outdated import unseen_voters
 from etcd_component.status.findings.cluster import defrag, split_brain
 from etcd_component.status.findings.operations.restores import TWO_CLUSTERS
 from etcd_component.status.findings.operations.unfinished import UNFINISHED
-from etcd_component.status.output import clients, fix_text, postgres, table, zones
+from etcd_component.status.output import clients, fix_text, lost_machines, postgres, table, zones
 from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.output.repeats import steps_without_repeats, without_repeats
 from etcd_component.status.results import ExitStatus, PostgresReport, Report, Row, StatusFinding
@@ -125,10 +125,7 @@ def _cluster_lines(report: Report, layout: TextLayout, table_width: int) -> Iter
 def _fix_lines(report: Report, layout: TextLayout) -> Iterator[str]:
     steps = [*steps_without_repeats(fix.steps_of(report), report)]
     yield from fix_text.lines(steps, report.cluster, layout)
-    actions = {each.action for each in steps if isinstance(each, Manual)}
-    if Action.START_MACHINE in actions and not report.has_quorum:
-        last_resort = "Only if too few machines can come back, see `etcd-cluster help restore`."
-        yield from layout.wrap("", last_resort)
+    yield from lost_machines.lines(steps, report, layout)
     for side in report.sides:
         title = f"To keep {join_words(side.names)}"
         yield from fix_text.lines(fix.steps_for(side, report), report.cluster, layout, title)

@@ -219,7 +219,7 @@ def test_a_cured_rejection_does_not_ask_for_the_cure_again(seen):
 
 def test_the_fix_names_the_restore_only_if_the_quorum_needs_a_silent_machine(seen):
     lost = report(with_status(off(seen, 2, 3), 1, **NO_LEADER), MAIN, is_stale=True)
-    assert words(lost).endswith("see `etcd-cluster help restore`.")
+    assert "`etcd-cluster help restore/the-quorum-is-lost-for-good`" in words(lost)
     assert "restore" not in words(report(off(seen, 3), MAIN))
 
 

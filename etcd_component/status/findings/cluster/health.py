@@ -10,7 +10,6 @@ from etcd_component.advice.remedy import (
     Action,
     Command,
     Edit,
-    EditKind,
     Manual,
     Remedy,
     by_hand,
@@ -28,6 +27,7 @@ from etcd_component.shared.diagnosis.finding_type import (
     Urgency,
 )
 from etcd_component.shared.space.defrag import is_safe
+from etcd_component.shared.space.quota import propose_raise
 from etcd_component.status.collect import access
 from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
 from etcd_component.status.results import ClusterView, Observation, Row, StatusFinding
@@ -58,7 +58,7 @@ NO_LIST = FindingType(
 ALARM = FindingType(
     "alarm",
     Section.DATABASE,
-    "etcd has raised [NOSPACE](../operations/defrag.md) or"
+    "etcd has raised [NOSPACE](../operations/defrag.md#cure-database-space-exceeded-nospace) or"
     " [CORRUPT](../alerts.md#etcdalarmcorrupt), and refuses writes.",
     traits=Trait.INDEPENDENT_OF_DISK,
     urgency=Urgency.ALARM,
@@ -151,8 +151,8 @@ def _nospace_remedy(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
     if observation.cluster.situation.under_way and any(row.awaits_higher_quota for row in full):
         return Remedy("run {up} for the higher quota, then run {defrag}", up=UP, defrag=DEFRAG)
     return Remedy(
-        "data and history fill the quota: raise {quota}, run {up}, then run {defrag}",
-        quota=Edit("etcd_quota", EditKind.RAISE),
+        "data and history fill the quota: set {quota}, run {up}, then run {defrag}",
+        quota=propose_raise(max(max(row.highest_quota, row.observed.size) for row in rows)),
         up=UP,
         defrag=DEFRAG,
     ).with_alternatives(Text("or try {etcd-cluster:defrag --compact}, which drops the history"))

@@ -9,8 +9,6 @@ from etcd_component.advice.remedy import (
     UP,
     Action,
     Command,
-    Edit,
-    EditKind,
     Manual,
     Remedy,
 )
@@ -26,6 +24,7 @@ from etcd_component.shared.diagnosis.finding_type import (
 from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.pki.certificates import has_postdated_issuer, issuer_end
 from etcd_component.shared.space.defrag import is_full, is_tight
+from etcd_component.shared.space.quota import propose_raise
 from etcd_component.shared.values.times import DAY
 from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.findings.machines.local_clock import is_hidden_by_clock
@@ -125,7 +124,7 @@ QUOTA = FindingType(
     "quota",
     Section.DATABASE,
     "The database uses 80 % of its quota or more, so [free space or raise the"
-    " quota](../operations/defrag.md).",
+    " quota](../operations/defrag.md#raise-the-quota).",
 )
 CERTIFICATE_EXPIRING = FindingType(
     "certificate-expiring",
@@ -144,13 +143,7 @@ CERTIFICATE_SERVED = FindingType(
 
 _RENEW = Remedy("{up} renews it", up=UP)
 _DEFRAG = Remedy("run {defrag}", defrag=DEFRAG)
-_GROW = Remedy(
-    "data and history fill it: raise {quota} and run {up}",
-    quota=Edit("etcd_quota", EditKind.RAISE),
-    up=UP,
-).with_alternatives(
-    Remedy("or drop the history with {compact}", compact=Command(f"{DEFRAG.line} --compact"))
-)
+_COMPACT = Remedy("or drop the history with {compact}", compact=Command(f"{DEFRAG.line} --compact"))
 _REPLACE_KEPT = Remedy(
     "no update renews a kept certificate: {choose}",
     choose=Manual(
@@ -296,7 +289,12 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[St
         percent = status.size * 100 // status.quota
         message = f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes"
         if is_full(status):
-            yield StatusFinding(QUOTA, message, _GROW, row.name)
+            grow = Remedy(
+                "data and history fill it: set {quota} and run {up}",
+                quota=propose_raise(row.highest_quota),
+                up=UP,
+            )
+            yield StatusFinding(QUOTA, message, grow.with_alternatives(_COMPACT), row.name)
         else:
             yield StatusFinding(QUOTA, message, _DEFRAG, row.name)
     days = int((status.expires - now) // DAY)

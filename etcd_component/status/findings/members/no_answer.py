@@ -57,7 +57,8 @@ def no_answer_finding(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Status
             " and the DNS record, or add the name to /etc/hosts"
         )
         remedy = by_hand(Action.MEND_NETWORK, words).with_alternatives(
-            "if the name was deleted with its machine, see `etcd-cluster help dead-machine`"
+            "if the name was deleted with its machine, see"
+            " `etcd-cluster help dead-machine/replace-a-machine-that-will-never-come-back`"
         )
     elif is_active and seen.is_silent:
         problem = "etcd accepts connections, but hangs"
@@ -79,7 +80,7 @@ def no_answer_finding(row: Row, ssh_error: str, rows: tuple[Row, ...]) -> Status
             words = f"check the route from here, such as a VPN; if that works, {words}"
         remedy = Remedy(
             "it is unknown whether its machine is off, cut off or elsewhere"
-            " (see `etcd-cluster help dead-machine`)",
+            " (see `etcd-cluster help dead-machine/one-node-is-down`)",
             start=Manual(Action.START_MACHINE, words, row.name),
         )
     return StatusFinding(NO_ANSWER, f"{problem} at {seen.address}: {seen.error}", remedy, row.name)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.advice.database_servers import WITH_CONFIGURATION
+from etcd_component.advice.database_servers import FIND_CONFIGURATION
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.shared.diagnosis.finding_type import (
     FindingType,
@@ -33,10 +33,11 @@ def hold_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
         return
     is_group = view.needed_prefix(scope) != scope.prefix
     steps = HOW_TO_END.format(group=f" --group {scope.prefix.split('/')[-2]}" if is_group else "")
+    prepare = f"on a database server, begin as root with `{FIND_CONFIGURATION}`"
     yield StatusFinding(
         ELECTION_HELD,
         "its election is held since a restore, so that no lagging replica becomes the primary",
-        by_hand(Action.DECIDE, f"{steps} ({WITH_CONFIGURATION})"),
+        by_hand(Action.DECIDE, f"{prepare}; then {steps}"),
         scope.name,
         note=scope.prefix in view.unused_prefixes,
     )

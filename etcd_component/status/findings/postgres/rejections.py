@@ -145,7 +145,7 @@ def _remedy(rejection: Rejection, scope: Scope, view: PostgresView) -> Remedy:
     if not clients:
         words = Text(
             "give Patroni of {scope} a working login and certificate, as from a client in"
-            " {etcd_clients}; `etcd-cluster help patroni` has the steps",
+            " {etcd_clients}; `etcd-cluster help patroni/1-declare-the-client` is the first step",
             scope=scope.name,
         )
         return Remedy("{connect}", connect=Manual(Action.OTHER, words))

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pytest
 
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, EditKind, by_hand
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, by_hand
 from etcd_component.advice.terms import Terms
 from etcd_component.cli.commands import status as command
 from etcd_component.etcd_api.members import Member
@@ -253,13 +253,14 @@ def test_a_machine_that_is_off_is_started_before_a_move_is_finished(well, seq):
 
 def test_several_steps_are_numbered_in_the_words_of_the_reader(report_of):
     report = report_of({2: "full of data"})
-    assert fix.steps_of(report) == (Edit("etcd_quota", EditKind.RAISE), UP, DEFRAG)
+    assert fix.steps_of(report) == (Edit("etcd_quota", "12GiB"), UP, DEFRAG)
     assert closing(report) == (
-        "Fix:\n  1. Raise etcd_quota in the inventory.\n  2. Run `pulumi up`.\n"
+        "Fix:\n  1. Set this in the inventory:\n"
+        "       etcd_quota: 12GiB\n  2. Run `pulumi up`.\n"
         "  3. Run `etcd-cluster defrag`.\n"
     )
     typed = replace(report, cluster=replace(report.cluster, terms=Terms.ARGUMENTS))
-    assert "1. Raise `quota` in the program.\n" in closing(typed)
+    assert '1. Set this in the program:\n       `quota="12GiB"`\n' in closing(typed)
 
 
 def test_a_command_for_nodes_names_them_and_has_its_own_line(report_of):

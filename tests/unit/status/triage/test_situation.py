@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from dev.authority import Authority
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit, EditKind
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Situation, Trouble
@@ -167,7 +167,7 @@ def test_members_that_an_invalid_ca_locks_out_need_only_an_update(well, dates, k
 
 @pytest.mark.parametrize(
     ("in_use", "first"),
-    [(749, DEFRAG), *((each, Edit("etcd_quota", EditKind.RAISE)) for each in (750, 799, 800))],
+    [(749, DEFRAG), *((each, Edit("etcd_quota", "12GiB")) for each in (750, 799, 800))],
 )
 def test_no_defragmentation_is_advised_for_a_file_that_it_would_leave_full(well, in_use, first):
     (finding,) = analyze(with_status(well, 1, size=900, in_use=in_use, quota=1000)).findings

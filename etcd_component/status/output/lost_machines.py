@@ -1,0 +1,78 @@
+"""The lines after "Fix:" for the case that a machine cannot be started again.
+
+They are no steps of the fix, because only a person can know that a machine is gone for good.
+"""
+
+from collections.abc import Iterator, Sequence
+
+from etcd_component.advice.remedy import UP, Action, Edit, Manual, Step
+from etcd_component.advice.text import Text
+from etcd_component.status.output.fix_text import host_line
+from etcd_component.status.output.layout import TextLayout
+from etcd_component.status.results import Report, Row
+from etcd_component.status.triage.fix import make_runnable
+
+_TOO_FEW = "Only if too few machines can come back"
+_FROM_SURVIVOR = "`etcd-cluster help restore/the-quorum-is-lost-for-good`"
+_FROM_BACKUP = "`etcd-cluster help restore/all-machines-are-gone`"
+_REPLACE = "`etcd-cluster help dead-machine/replace-a-machine-that-will-never-come-back`"
+
+
+def lines(steps: Sequence[Step], report: Report, layout: TextLayout) -> Iterator[str]:
+    """Yield the section of the manual and the edits, if the fix is to start a machine."""
+    if not any(isinstance(each, Manual) and each.action is Action.START_MACHINE for each in steps):
+        return
+    words, edits = _advise_replacement(report) if report.has_quorum else _advise_restore(report)
+    if not words:
+        return
+    yield from layout.wrap("", words)
+    for edit in edits:
+        line = host_line(edit, report.cluster) if edit.instance else edit.render(layout.terms)
+        yield f"    {layout.words(line)}"
+
+
+def _advise_replacement(report: Report) -> tuple[str, list[Edit]]:
+    if not (lost := _mark_as_lost(report)):
+        return "", []
+    words = Text(
+        "Only if a machine is gone for good, follow {section}: add its successor, set this in the"
+        " {inventory}, and run {up}:",
+        section=_REPLACE,
+        up=make_runnable(UP, report.cluster, report.stack),
+    )
+    return words, lost
+
+
+def _advise_restore(report: Report) -> tuple[str, list[Edit]]:
+    survivors = [row for row in report.rows if row.declared and _has_data(row)]
+    if not survivors:
+        return f"{_TOO_FEW}, follow {_FROM_SURVIVOR}, or without a survivor {_FROM_BACKUP}.", []
+    if not (lost := _mark_as_lost(report)):
+        return f"{_TOO_FEW}, follow {_FROM_SURVIVOR}.", []
+    newest = max(survivors, key=lambda row: (row.observed.revision, row.observed.is_voter))
+    words = Text(
+        "{condition}, follow {section}: make sure that the dead ones stay off, set this in the"
+        " {inventory}, and run {up}:",
+        condition=_TOO_FEW,
+        section=_FROM_SURVIVOR,
+        up=make_runnable(UP, report.cluster, report.stack),
+    )
+    source = {"from": newest.name, "number": report.cluster.restored + 1}
+    return words, [*lost, Edit("etcd_restore", source)]
+
+
+def _mark_as_lost(report: Report) -> list[Edit]:
+    """Return an edit for each machine without a sign of life.
+
+    There is none during a split brain or a half-done operation, which may need other edits.
+    """
+    if report.sides or report.situation.under_way:
+        return []
+    gone = (row for row in report.rows if row.declared and row.may_be_gone and not row.reached_by)
+    return [Edit("etcd_lost", value=True, instance=row.name) for row in gone]
+
+
+def _has_data(row: Row) -> bool:
+    if row.facts is None:
+        return not row.observed.error
+    return row.facts.data == "whole" and not row.facts.is_fenced
