@@ -7,16 +7,16 @@ from etcd_component.manual import topics
 from etcd_component.manual.pages import ROOT
 
 SHORT = 800
-"""A page of at most so many words is read whole."""
+"""The most words of a page that is read whole."""
 PROCEDURES = {"full-disk", "lost-state", "move-patroni", "reboot", "upgrading"}
-"""Each of these pages is one procedure, which begins at the top."""
+"""The pages that are one procedure, which begins at the top."""
 WITHOUT_A_CASE = {
     "cli/arguments.py": {"restore", "on-call"},
     "cli/commands/help.py": {"command-line"},
     "inventory/arguments/tree.py": {"configuration"},
     "monitoring/dashboards/panels.py": {"alerts"},
 }
-"""These texts know nothing of the reader's case, so they name the page that lists the cases."""
+"""The texts that know nothing of the reader's case, and so name the page that lists the cases."""
 WITH_FINDINGS = ("status/", "shared/diagnosis/")
 
 

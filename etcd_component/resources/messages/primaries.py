@@ -19,10 +19,10 @@ from typing import Any, NamedTuple
 
 import pulumi
 
+from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.message import FAILS_WHEN_APPLIED, Rank
 from etcd_component.advice.text import join
 from etcd_component.model import Cluster
-from etcd_component.plan.restore.held_elections import declared_prefixes
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import interceptor, ordering, run
 from etcd_component.resources.messages import display
@@ -81,7 +81,8 @@ def report(
         before = await asyncio.wrap_future(patroni.reading)
         had_members = any(each.servers for each in before.scopes)
         may_recover = patroni.is_recovery or plan.may_recover
-        expected = plan.restore.known_scopes if plan.restore else declared_prefixes(plan.cluster)
+        declared = [e.permission.key for e in plan.cluster.settings.clients if e.kind == PATRONI]
+        expected = plan.restore.known_scopes if plan.restore else declared
         may_have_scopes = plan.restore or expected or before.scopes or before.doubt
         if not (had_members or (may_recover and may_have_scopes and not known[0])):
             if text := describe_unchecked(plan, before):
