@@ -97,7 +97,12 @@ def report(
         def compare() -> _Outcome:
             waits = bool(known[0]) or current.may_affect_clients(plan)
             after, stopped = leaders.read_again(
-                before, updated, {}, expected, waits=waits or not had_members
+                before,
+                updated,
+                {},
+                expected,
+                waits=waits or not had_members,
+                awaits_new=may_recover,
             )
             if may_recover and stopped is not None:
                 text, is_warning = describe_primaries(

@@ -26,17 +26,20 @@ def read_again(
     expected: Collection[str] = (),
     *,
     waits: bool,
+    awaits_new: bool = True,
 ) -> tuple[ScopesReading, set[str] | None]:
     """Return the current scopes and, if `waits`, the prefixes of those whose leader has stopped.
 
     `expected` are further prefixes at which scopes may be, and `logins` are as for `ScopeReader`.
-    Any failure becomes the reading's `error`.
+    `awaits_new` is as for `wait_for_leaders`. Any failure becomes the reading's `error`.
     """
     try:
         with scopes.ScopeReader(cluster, logins) as reader:
             read = partial(reader.read, [*(each.prefix for each in before.scopes), *expected])
             after, stopped = (
-                wait_for_leaders(read, before) if waits else (_read_confirmed(read), None)
+                wait_for_leaders(read, before, awaits_new=awaits_new)
+                if waits
+                else (_read_confirmed(read), None)
             )
             # Without a quorum, even the login fails.
             if after.error and scopes.lack_quorum(reader.query_voters()[0]):
@@ -49,19 +52,21 @@ def read_again(
 
 
 def wait_for_leaders(
-    read: Callable[[], ScopesReading], before: ScopesReading
+    read: Callable[[], ScopesReading], before: ScopesReading, *, awaits_new: bool = True
 ) -> tuple[ScopesReading, set[str]]:
     """Poll the scopes until each leader has renewed its key, or the time is up.
 
     Return the last reading, and the prefixes of the scopes whose leader was not seen to renew. Call
     this after the last change. A leader that has disappeared is waited for too, because it may come
     back. The presence of a key proves nothing: that of a cut-off Patroni remains for `ttl` seconds.
+    Without `awaits_new`, only the scopes that had members `before` are waited for.
     """
     first = base = last = _read_confirmed(read)
+    used = {each.prefix for each in before.scopes if each.servers}
     waiting = {
         each.prefix: _patience(each, each.leading)
         for each in (*before.scopes, *first.scopes)
-        if each.leading
+        if each.leading and (awaits_new or each.prefix in used)
     }
     while waiting and not (last.error or last.is_stale):
         if last.began - base.ended > max(waiting.values()):

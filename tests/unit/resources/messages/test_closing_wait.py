@@ -297,3 +297,31 @@ def test_an_update_that_leaves_no_quorum_for_a_login_has_lost_the_primary(monkey
     monkeypatch.setattr(leaders, "_ELECTION_SECONDS", 0)
     after = leaders.read_again(led_by("a"), None, {}, waits=True)
     assert primaries.find_lost_primaries(led_by("a"), *after, ()) == lost
+
+
+@pytest.mark.parametrize("is_recovery", [False, True])
+def test_only_a_recovery_waits_for_a_new_scope(monkeypatch, shown, is_recovery):
+    """The wait for its slow leader would time out, and so hide the change in the other scope."""
+    slept, managers, reading = [], [], Future()
+    new = replace(led_by("c").scopes[0], prefix="/pg/new/", name="new", loop_wait=200)
+
+    def read(_):
+        (main,) = led_by("b").scopes
+        main = replace(main, servers=(replace(main.servers[0], revision=len(slept)),))
+        return ScopesReading((main, new), began=sum(slept), ended=sum(slept))
+
+    def program():
+        patroni = PatroniBaseline(reading, required_wait=lambda _: None, is_recovery=is_recovery)
+        run.current().state(ReviewedClusters)["etcd"] = ReviewResult(patroni=patroni)
+
+    reader = SimpleNamespace(read=read, query_voters=lambda: ({}, set()))
+    monkeypatch.setattr(leaders.scopes, "ScopeReader", lambda *_: nullcontext(reader))
+    monkeypatch.setattr(leaders, "time", SimpleNamespace(sleep=slept.append, monotonic=lambda: 0))
+    monkeypatch.setattr(primaries.interceptor, "around_deletions", managers.append)
+    monkeypatch.setattr(run.EngineRun, "may_affect_clients", lambda *_: True)
+    reading.set_result(led_by("a"))
+    record(cluster(1), program=program)
+    fails = pytest.raises(pulumi.RunError, match="in the scope main")
+    with nullcontext() if is_recovery else fails, managers[-1]():
+        pass
+    assert (sum(slept) > 1) == is_recovery
