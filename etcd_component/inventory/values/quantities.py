@@ -13,6 +13,7 @@ from etcd_component.inventory.values import (
     refuse_leading_zero,
 )
 from etcd_component.model.errors import InvalidValue
+from etcd_component.shared.space.quota import MAX_QUOTA
 from etcd_component.text.input_text import trim
 
 MAX_ELECTION_MS: Final = 50000
@@ -20,7 +21,7 @@ MAX_ELECTION_MS: Final = 50000
 TICKS_PER_ELECTION: Final = 5
 """The least number of heartbeats in an election timeout (`embed/config.go` of etcd)."""
 MIN_SIZE: Final = 16 * 1024**2
-MAX_SIZE: Final = 100 * 1024**3
+MAX_SIZE: Final = MAX_QUOTA
 """Limits of the database's quota, in bytes."""
 
 SECOND: Final = 10**9

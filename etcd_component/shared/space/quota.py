@@ -9,6 +9,9 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.shared.values.sizes import MIB
 
+MAX_QUOTA = 100 * 1024**3
+"""The highest value of `etcd_quota`."""
+
 
 def fits(size: int, quota: int) -> bool:
     """Return whether a database leaves room to write. A quota of 0 is unknown, and always fits."""
@@ -18,16 +21,6 @@ def fits(size: int, quota: int) -> bool:
 def propose_edit(size: int) -> Edit:
     """Return the edit of `etcd_quota` that leaves a database of `size` bytes room to grow."""
     return Edit("etcd_quota", f"{size * 5 // 4 // MIB + 2}MiB")
-
-
-def propose_raise(quota: int) -> Edit:
-    """Return the edit of `etcd_quota` for a database that fills `quota`: half as much again.
-
-    The database is then below the share of the quota at which the status warns.
-    """
-    mib = -(-quota * 3 // (2 * MIB))
-    gib, rest = divmod(mib, 1024)
-    return Edit("etcd_quota", f"{mib}MiB" if rest else f"{gib}GiB")
 
 
 def lowering_objection(name: str, size: int, present: int, desired: int) -> str:

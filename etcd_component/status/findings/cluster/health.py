@@ -27,9 +27,9 @@ from etcd_component.shared.diagnosis.finding_type import (
     Urgency,
 )
 from etcd_component.shared.space.defrag import is_safe
-from etcd_component.shared.space.quota import propose_raise
 from etcd_component.status.collect import access
 from etcd_component.status.findings.members.rejoin_advice import rejoin_finding
+from etcd_component.status.findings.operations.edit_advice import advise_higher_quota
 from etcd_component.status.results import ClusterView, Observation, Row, StatusFinding
 
 RBAC_OFF = FindingType(
@@ -151,8 +151,8 @@ def _nospace_remedy(observation: Observation, rows: tuple[Row, ...]) -> Remedy:
     if observation.cluster.situation.under_way and any(row.awaits_higher_quota for row in full):
         return Remedy("run {up} for the higher quota, then run {defrag}", up=UP, defrag=DEFRAG)
     return Remedy(
-        "data and history fill the quota: set {quota}, run {up}, then run {defrag}",
-        quota=propose_raise(max(max(row.highest_quota, row.observed.size) for row in rows)),
+        "data and history fill the quota: {quota}, run {up}, then run {defrag}",
+        quota=advise_higher_quota(rows),
         up=UP,
         defrag=DEFRAG,
     ).with_alternatives(Text("or try {etcd-cluster:defrag --compact}, which drops the history"))

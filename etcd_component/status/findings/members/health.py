@@ -24,7 +24,6 @@ from etcd_component.shared.diagnosis.finding_type import (
 from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.pki.certificates import has_postdated_issuer, issuer_end
 from etcd_component.shared.space.defrag import is_full, is_tight
-from etcd_component.shared.space.quota import propose_raise
 from etcd_component.shared.values.times import DAY
 from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.findings.machines.local_clock import is_hidden_by_clock
@@ -35,6 +34,7 @@ from etcd_component.status.findings.members.no_answer import (
 from etcd_component.status.findings.members.quorum_advice import advise_on_lost_quorum
 from etcd_component.status.findings.nodes.inspection import NOT_FINISHED, node_findings
 from etcd_component.status.findings.nodes.units import UNIT_DOWN
+from etcd_component.status.findings.operations.edit_advice import advise_higher_quota
 from etcd_component.status.results import (
     RUN_UPDATE,
     ClusterView,
@@ -167,7 +167,7 @@ def member_findings(view: ClusterView) -> Iterator[StatusFinding]:
         ssh_error = facts if isinstance(facts, str) else ""
         if not is_hidden_by_clock(row, view):
             yield from _answer_findings(row, member, observation.agreed_time, rows, ssh_error)
-        yield from _health_findings(row, member, observation.agreed_time)
+        yield from _health_findings(row, member, observation.agreed_time, rows)
         if isinstance(facts, str):
             yield not_inspected_finding(row, facts)
         elif member.files is None:
@@ -269,7 +269,9 @@ def _answer_findings(
         yield StatusFinding(NOT_HEALTHY, f"unhealthy: {row.observed.health}", remedy, row.name)
 
 
-def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[StatusFinding]:
+def _health_findings(
+    row: Row, member: DesiredMember, now: float, rows: tuple[Row, ...]
+) -> Iterator[StatusFinding]:
     status = row.observed
     if status.error:
         return
@@ -290,8 +292,8 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[St
         message = f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes"
         if is_full(status):
             grow = Remedy(
-                "data and history fill it: set {quota} and run {up}",
-                quota=propose_raise(row.highest_quota),
+                "data and history fill it: {quota}, and run {up}",
+                quota=advise_higher_quota(rows),
                 up=UP,
             )
             yield StatusFinding(QUOTA, message, grow.with_alternatives(_COMPACT), row.name)

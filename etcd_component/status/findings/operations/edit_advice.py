@@ -1,11 +1,12 @@
-"""Advice on correcting a declared version or quota that the nodes refuse to apply.
+"""Advice on correcting a declared version or quota that the nodes refuse, or a full quota.
 
 Nothing here performs I/O.
 """
 
-from etcd_component.advice.remedy import UP, Remedy
+from etcd_component.advice.remedy import UP, Edit, EditKind, Remedy
 from etcd_component.shared.members import version
 from etcd_component.shared.space import quota
+from etcd_component.shared.values.sizes import MIB
 from etcd_component.status.results import Row
 
 
@@ -16,6 +17,31 @@ def find_correction(rows: tuple[Row, ...]) -> Remedy | None:
     neither, so the refused values can be compared with the running ones.
     """
     return _version_correction(rows) or _quota_correction(rows)
+
+
+def advise_higher_quota(rows: tuple[Row, ...]) -> Remedy:
+    """Return the edit for a database that fills its quota: half as much again, if that is safe.
+
+    The database is then below the share of the quota at which the status warns. Each disk must
+    hold it twice, for a defragmentation. A full disk stops etcd, and a full quota only its writes.
+    """
+    present = max(max(row.highest_quota, row.observed.size) for row in rows)
+    mib = -(-present * 3 // (2 * MIB))
+    rooms = (
+        disk.free + row.observed.size
+        for row in rows
+        if row.facts
+        for disk in row.facts.disks
+        if disk.data
+    )
+    if mib * MIB > min([quota.MAX_QUOTA, *(room // 2 for room in rooms)]):
+        return Remedy(
+            "raise {edit}, to at most {most} GiB and half of each node's space for etcd",
+            edit=Edit("etcd_quota", EditKind.RAISE),
+            most=quota.MAX_QUOTA >> 30,
+        )
+    gib, rest = divmod(mib, 1024)
+    return Remedy("set {edit}", edit=Edit("etcd_quota", f"{mib}MiB" if rest else f"{gib}GiB"))
 
 
 def _version_correction(rows: tuple[Row, ...]) -> Remedy | None:
