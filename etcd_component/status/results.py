@@ -533,6 +533,12 @@ class Report:
         return quorum(self.voters or 1)
 
     @property
+    def next_restore(self) -> int:
+        """A number that no restore has used. The nodes may know of one that the state lacks."""
+        on_nodes = (row.facts.restored for row in self.rows if row.facts)
+        return max(self.cluster.restored, self.cluster.restoring, *on_nodes) + 1
+
+    @property
     def fault_tolerance(self) -> int:
         """The number of further voters that may fail before writes stop."""
         reliable = self.healthy_voters - len(self.unreliable)

@@ -6,7 +6,7 @@ They are no steps of the fix, because only a person can know that a machine is g
 from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.remedy import UP, Action, Edit, Manual, Step
-from etcd_component.advice.text import Text
+from etcd_component.advice.text import Text, either
 from etcd_component.status.output.fix_text import host_line
 from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.results import Report, Row
@@ -35,8 +35,8 @@ def _advise_replacement(report: Report) -> tuple[str, list[Edit]]:
     if not (lost := _mark_as_lost(report)):
         return "", []
     words = Text(
-        "Only if a machine is gone for good, follow {section}: add its successor, set this in the"
-        " {inventory}, and run {up}:",
+        "Only if a machine is gone for good, follow {section}: add its successor, set this for"
+        " that machine in the {inventory}, and run {up}:",
         section=_REPLACE,
         up=make_runnable(UP, report.cluster, report.stack),
     )
@@ -47,18 +47,30 @@ def _advise_restore(report: Report) -> tuple[str, list[Edit]]:
     survivors = [row for row in report.rows if row.declared and _has_data(row)]
     if not survivors:
         return f"{_TOO_FEW}, follow {_FROM_SURVIVOR}, or without a survivor {_FROM_BACKUP}.", []
-    if not (lost := _mark_as_lost(report)):
+    lost = _mark_as_lost(report)
+    if not lost or not _is_source_clear(survivors, report):
         return f"{_TOO_FEW}, follow {_FROM_SURVIVOR}.", []
     newest = max(survivors, key=lambda row: (row.observed.revision, row.observed.is_voter))
     words = Text(
-        "{condition}, follow {section}: make sure that the dead ones stay off, set this in the"
-        " {inventory}, and run {up}:",
+        "{condition}, follow {section}: make sure that the silent ones are off and stay off,"
+        " because one that is only cut off may still serve Patroni. Then set this in the"
+        " {inventory}{where}, and run {up}:",
+        where=either(", with etcd_restore among the cluster's variables", ""),
         condition=_TOO_FEW,
         section=_FROM_SURVIVOR,
         up=make_runnable(UP, report.cluster, report.stack),
     )
-    source = {"from": newest.name, "number": report.cluster.restored + 1}
+    source = {"from": newest.name, "number": report.next_restore}
     return words, [*lost, Edit("etcd_restore", source)]
+
+
+def _is_source_clear(survivors: Sequence[Row], report: Report) -> bool:
+    """Return whether the survivors are too few for a quorum, and the newest of them is known."""
+    uninspected = [row for row in report.rows if row.declared and not (row.facts or _is_gone(row))]
+    holders = [*{row.name: row for row in (*survivors, *uninspected)}.values()]
+    if sum(row.observed.is_voter for row in holders) >= report.quorum:
+        return False
+    return len(holders) == 1 or not any(row.observed.error for row in holders)
 
 
 def _mark_as_lost(report: Report) -> list[Edit]:
@@ -68,11 +80,15 @@ def _mark_as_lost(report: Report) -> list[Edit]:
     """
     if report.sides or report.situation.under_way:
         return []
-    gone = (row for row in report.rows if row.declared and row.may_be_gone and not row.reached_by)
+    gone = (row for row in report.rows if row.declared and _is_gone(row))
     return [Edit("etcd_lost", value=True, instance=row.name) for row in gone]
+
+
+def _is_gone(row: Row) -> bool:
+    return row.may_be_gone and not row.reached_by
 
 
 def _has_data(row: Row) -> bool:
     if row.facts is None:
         return not row.observed.error
-    return row.facts.data == "whole" and not row.facts.is_fenced
+    return row.may_start and row.facts.crash_kind != "data"

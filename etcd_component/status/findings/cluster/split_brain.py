@@ -86,7 +86,7 @@ def steps_to_keep(side: Side, report: Report) -> Iterator[Step]:
         yield from (row.next_rejoin for row in dropped)
     else:
         newest = max(voters or kept, key=lambda row: row.observed.revision)
-        yield Edit("etcd_restore", {"from": newest.name, "number": report.cluster.restored + 1})
+        yield Edit("etcd_restore", {"from": newest.name, "number": report.next_restore})
     yield UP
 
 
