@@ -24,6 +24,7 @@ ONLY_INVENTORIES = (
     "cli/commands/inspect/",
     "cli/commands/migrate.py",
     "cli/commands/relogin.py",
+    "cli/explanations.py",
     "inventory/plaintext_secrets.py",
     "inventory/reading/",
     "inventory/running/",
@@ -191,6 +192,7 @@ ON_NODES = ("agent/", "guest/")
 PLAIN_COMMANDS = {
     "cli/arguments.py": "help, for which no stack was typed",
     "cli/command_table.py": "help",
+    "cli/explanations.py": "help",
     "cli/suggestions.py": "the command line was not understood",
     "cli/commands/init/state.py": "`init` selects its stack",
     "cli/engine/flag_advice.py": "the command names the stack",
