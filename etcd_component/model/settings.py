@@ -183,6 +183,11 @@ class Settings:
         return self.final_snapshot and self.rm_data
 
     @property
+    def patroni_prefixes(self) -> list[str]:
+        """The prefixes of the clients of kind `patroni`."""
+        return [client.permission.key for client in self.clients if client.kind == "patroni"]
+
+    @property
     def minor(self) -> str:
         """The minor version: `3.6`."""
         return minor_of(self.version)

@@ -8,7 +8,6 @@ until it restarts, even in a pause.
 import math
 from collections.abc import Iterator, Mapping, Sequence
 
-from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.database_servers import IF_CUT_OFF
 from etcd_component.advice.message import Message, Rank
@@ -40,7 +39,7 @@ def scopes_to_wait_for(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]
     used = [each for each in reading.scopes if each.servers]
     if used or not (reading.error or reading.skipped):
         return [each for each in used if not is_accepted(each.prefix, settings.accept_demotion)]
-    declared = [each.permission.key for each in settings.clients if each.kind == PATRONI]
+    declared = settings.patroni_prefixes
     is_expected = any(not is_accepted(each, settings.accept_demotion) for each in declared) or (
         settings.pigsty_paths and not declared
     )

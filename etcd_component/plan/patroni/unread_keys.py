@@ -51,9 +51,7 @@ def expected_scopes(reading: ScopesReading, prefixes: Iterable[str]) -> list[Sco
 
 def declared_prefixes(plan: ClusterPlan) -> list[str]:
     """Return the prefixes of the clients of kind `patroni`, before and after the update."""
-    clients = plan.cluster.settings.clients
-    declared = (each.permission.key for each in clients if each.kind == PATRONI)
-    return [*recorded_prefixes(plan.previous), *declared]
+    return [*recorded_prefixes(plan.previous), *plan.cluster.settings.patroni_prefixes]
 
 
 def recorded_prefixes(record: ClusterRecord) -> list[str]:

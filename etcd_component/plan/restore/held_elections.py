@@ -3,13 +3,12 @@
 The node decides that when all members have stopped (`shared/restore/patroni_keys.py`).
 """
 
-from etcd_component.advice.clients import PATRONI
 from etcd_component.model import Cluster, Restore
 
 
 def declared_prefixes(cluster: Cluster) -> list[str]:
     """Return the prefixes of the clients of kind `patroni`."""
-    keys = {each.permission.key for each in cluster.settings.clients if each.kind == PATRONI}
+    keys = {*cluster.settings.patroni_prefixes}
     return sorted(key for key in keys if key.startswith("/") and key[1:].endswith("/"))
 
 

@@ -19,7 +19,6 @@ from typing import Any, NamedTuple
 
 import pulumi
 
-from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.message import FAILS_WHEN_APPLIED, Rank
 from etcd_component.advice.text import join
 from etcd_component.model import Cluster
@@ -81,7 +80,7 @@ def report(
         before = await asyncio.wrap_future(patroni.reading)
         had_members = any(each.servers for each in before.scopes)
         may_recover = patroni.is_recovery or plan.may_recover
-        declared = [e.permission.key for e in plan.cluster.settings.clients if e.kind == PATRONI]
+        declared = plan.cluster.settings.patroni_prefixes
         expected = plan.restore.known_scopes if plan.restore else declared
         may_have_scopes = plan.restore or expected or before.scopes or before.doubt
         if not (had_members or (may_recover and may_have_scopes and not known[0])):
