@@ -41,7 +41,6 @@ from etcd_component.shared.io.output import (
     complain,
     doing,
     refuse,
-    refusing,
     say,
     warn,
 )
@@ -53,13 +52,16 @@ from etcd_component.shared.values.sizes import format_size
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import BackupFirstOptions, BackupOptions
     from etcd_component.agent.system.waits import Waits
 
 _NICENESS = 10
 _PAUSE = 0.3
+
+
+class NoSnapshot(Refusal):
+    """The member has given no snapshot, or only a part of one."""
 
 
 def run(run: Run[BackupOptions]) -> None:
@@ -193,7 +195,7 @@ def receive_snapshot(
     require_space(snapshot.parent, status.size)
     stall = waits.snapshot_stall
     if not snapshot_file.receive(connection, token, snapshot, member.name, status.size, stall):
-        refuse("the snapshot is incomplete. The next run takes another one")
+        raise NoSnapshot("the snapshot is incomplete. The next run takes another one")
     return SnapshotOrigin(member.name, status.cluster_id, tuple(names))
 
 
@@ -243,6 +245,7 @@ class BackupJob:
         """What the stores get: the snapshot, or its encrypted copy."""
         self._record = BackupRecord.load(instance.paths.backup_record)
         self._errors: list[str] = []
+        self._lacks_snapshot = False
         self._name_taken: dict[str, AlreadyThere] = {}
         """The targets that have another snapshot under the name of the last attempt."""
 
@@ -269,7 +272,7 @@ class BackupJob:
             self._prune_first(due)
             may_wait = scheduled and not self._errors
             is_stored = self._back_up(due)
-            if may_wait and not is_stored and self._is_paused(node_state.read(instance.paths)):
+            if may_wait and self._lacks_snapshot and not is_stored and self._is_paused():
                 say(f"{instance.name}: no backup now; this member waits for an update")
                 return False, []
         elif not self._errors:
@@ -290,15 +293,20 @@ class BackupJob:
             self._errors.append(str(error))
         return is_stored, self._errors
 
-    def _is_paused(self, state: NodeState) -> bool:
-        """Return whether the member does not serve because of an operation, such as a restore.
+    def _is_paused(self) -> bool:
+        """Return whether an update explains that the member gives no snapshot.
 
-        During such an operation, the scheduled backups of all nodes would fail at once, although
-        nothing is wrong with them. So such a run does not count as a failure. If the pause lasts,
-        the age of the backups is reported.
+        That is so while the member joins, just after an update has changed its files, and while an
+        operation such as a restore leaves it without a leader. Nothing is wrong with the backups
+        then, so the run does not count as a failure. If the pause lasts, their age is reported.
         """
-        is_busy = bool(state.under_way) or not state.has_joined
-        return is_busy and not self._client.has_leader(self._instance.client_url)
+        paths = self._instance.paths
+        state = node_state.read(paths)
+        return (
+            not state.has_joined
+            or node_state.files_age(paths) < self._run.waits.quiet
+            or (bool(state.under_way) and not self._client.has_leader(self._instance.client_url))
+        )
 
     def _prune_first(self, targets: list[Target]) -> None:
         """Prune the targets that may be full, before the backup.
@@ -342,6 +350,7 @@ class BackupJob:
                 backup, manifest = self._take()
                 done = [each for each in targets if self._store(each, backup, manifest)]
         except (Refusal, OSError) as error:
+            self._lacks_snapshot = isinstance(error, NoSnapshot)
             self._fail_by_itself([target.name for target in targets], error)
             return False
         self._record.seconds = round(time.monotonic() - begun, 3)
@@ -395,15 +404,14 @@ class BackupJob:
         split_brain.check_backup(self._instance)
         url, waits = self._instance.client_url, self._run.waits
         end = time.monotonic() + waits.login
-        with refusing(ApiError, f"{url} gives no snapshot"):
-            while True:
-                try:
-                    token = self._client.connection(url).log_in(self._settings.login)
-                    return receive_snapshot(waits, self._client, self._instance, token, snapshot)
-                except (Passing, AnswerTimeout):
-                    if time.monotonic() >= end:
-                        raise
-                time.sleep(_PAUSE)
+        while True:
+            try:
+                token = self._client.connection(url).log_in(self._settings.login)
+                return receive_snapshot(waits, self._client, self._instance, token, snapshot)
+            except ApiError as error:
+                if not isinstance(error, (Passing, AnswerTimeout)) or time.monotonic() >= end:
+                    raise NoSnapshot(f"{url} gives no snapshot: " + str(error)) from None
+            time.sleep(_PAUSE)
 
     def _take(self) -> tuple[StoredBackup, Manifest]:
         """Take, check and perhaps encrypt the snapshot, and describe it. Raises Refusal."""

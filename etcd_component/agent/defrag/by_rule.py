@@ -193,7 +193,7 @@ def _observe_update(job: DefragJob) -> decide.Update:
                 ages.append(abs(observe.clock_of(job.client, member) - seen.started))
     started_with = node_state.started_with(paths).rstrip()
     return decide.Update(
-        files_age=abs(time.time() - paths.etc.stat().st_mtime),
+        files_age=node_state.files_age(paths),
         start_age=min(ages, default=float("inf")),
         restart_is_pending=started_with != start.start_inputs(paths),
         changes_quota=bool(quotas - {space.desired_quota(job.instance)}),

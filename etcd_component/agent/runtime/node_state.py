@@ -11,6 +11,7 @@ that are needed to reach the members, also have a function of their own.
 from __future__ import annotations
 
 import json
+import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -117,6 +118,11 @@ def known_peers(paths: Paths) -> tuple[Peer, ...]:
 def members_seen(paths: Paths) -> tuple[Seen, ...]:
     """Return the member list that the fence keeps up to date."""
     return _read_json(paths.members_seen, _members) or ()
+
+
+def files_age(paths: Paths) -> float:
+    """Return how many seconds ago an update last changed the member's configuration or markers."""
+    return abs(time.time() - files.mtime_of(paths.etc))
 
 
 def started_with(paths: Paths) -> str:

@@ -88,7 +88,7 @@ class Waits(NamedTuple):
     busy: float = 300
     """Until another member has finished its defragmentation, or its snapshot."""
     quiet: float = 120
-    """How long after an update's step or a member's start scheduled defragmentation must wait."""
+    """How long after an update's step or a member's start the timers expect further steps."""
     lock: float = 610
     """Until another run on this machine has finished."""
 

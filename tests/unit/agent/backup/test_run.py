@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import errno
+import os
 import shutil
 from contextlib import nullcontext
 from typing import TYPE_CHECKING
@@ -45,6 +46,15 @@ ABANDONED_FILE = "etcd-20200101T000000Z-r1-0123abcd.db"
 """Left over from an interrupted upload."""
 
 
+def refuse_connection(*_):
+    raise ConnectionRefused("connection refused")
+
+
+def change_files(member, age):
+    """Let an update have changed the member's files so many seconds ago."""
+    os.utime(member.machine.paths.etc, (member.now - age,) * 2)
+
+
 def test_one_snapshot_is_stored_in_all_targets_and_verified(member: Member) -> None:
     member.run()
     assert member.snapshots == 1
@@ -78,6 +88,8 @@ def test_a_backup_waits_for_an_election(member, monkeypatch, method, error, seco
             raise error
         return call(called, *arguments)
 
+    member.machine.configure(f"{JOINED}\n")
+    change_files(member, HOUR)
     monkeypatch.setattr(member, "call", electing)
     monkeypatch.setattr("time.monotonic", lambda: clock[0])
     monkeypatch.setattr("time.sleep", lambda pause: clock.append(clock.pop() + pause))
@@ -92,6 +104,7 @@ def test_a_backup_waits_for_an_election(member, monkeypatch, method, error, seco
         (markers.note_stopped_for_restore, False, True, 0),
         (lambda paths: markers.begin_move(paths, "10.0.0.9"), False, True, 0),
         (lambda paths: paths.membership.unlink(), False, True, 0),
+        (lambda paths: paths.membership.unlink(), True, True, 0),  # It joins, as a learner.
         (lambda paths: None, False, True, 1),
         (markers.note_stopped_for_restore, True, True, 1),
         (markers.note_stopped_for_restore, False, False, 1),
@@ -100,11 +113,9 @@ def test_a_backup_waits_for_an_election(member, monkeypatch, method, error, seco
 def test_timer_counts_no_failure_while_an_update_has_stopped_the_member(
     member, monkeypatch, begin, serves, scheduled, failures
 ):
-    def refuse_connection(*_):
-        raise ConnectionRefused("connection refused")
-
     member.machine.configure(f"{JOINED}\n")
     begin(member.machine.paths)
+    change_files(member, HOUR)
     member.serves = serves
     monkeypatch.setattr(member, "call", refuse_connection)
     with pytest.raises(Refusal, match="gives no snapshot") if failures else nullcontext():
@@ -113,10 +124,33 @@ def test_timer_counts_no_failure_while_an_update_has_stopped_the_member(
     assert bool(member.record.for_target("one").error) == bool(failures)
 
 
-def test_broken_target_is_reported_while_an_update_has_stopped_the_member(member, monkeypatch):
-    def refuse_connection(*_):
-        raise ConnectionRefused("connection refused")
+@pytest.mark.parametrize(("age", "failures"), [(Waits().quiet - 1, 0), (Waits().quiet, 1)])
+@pytest.mark.parametrize("is_cut_short", [False, True])
+def test_timer_counts_no_failure_while_an_update_restarts_the_member(
+    member, monkeypatch, is_cut_short, age, failures
+):
+    """A member restarts right after it has joined, when no operation is under way any more."""
+    member.machine.configure(f"{JOINED}\n")
+    change_files(member, age)
+    if is_cut_short:
+        monkeypatch.setattr(snapshot_file, "receive", lambda *_: False)
+    else:
+        monkeypatch.setattr(member, "call", refuse_connection)
+    with pytest.raises(Refusal, match="snapshot") if failures else nullcontext():
+        member.run()
+    assert member.record.failures == failures
 
+
+def test_timer_counts_other_failures_right_after_an_update(member):
+    member.machine.configure(f"{JOINED}\n")
+    change_files(member, 0)
+    member.fault = "its hash is wrong"
+    with pytest.raises(Refusal, match="its hash is wrong"):
+        member.run()
+    assert member.record.failures == 1
+
+
+def test_broken_target_is_reported_while_an_update_has_stopped_the_member(member, monkeypatch):
     markers.note_stopped_for_restore(member.machine.paths)
     member.serves, member.stores["two"].error = False, "access denied"
     monkeypatch.setattr(member, "call", refuse_connection)
@@ -515,7 +549,7 @@ def test_a_damaged_snapshot_is_not_stored(member, monkeypatch, step, outcome, me
     usual = getattr(snapshot_file, step)
     monkeypatch.setattr(snapshot_file, step, lambda *arguments: usual(*arguments) and outcome)
     with pytest.raises(Refusal, match=message):
-        member.run()
+        member.run(scheduled=False)
     assert member.stores["one"].contents == {}
 
 
