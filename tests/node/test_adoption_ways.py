@@ -216,9 +216,9 @@ def test_members_are_started_removed_and_corrected(nodes, inspector):
     inspector.refuses(former)
     former.on_all(lambda seq: former.shell(seq, "systemctl start etcd"))
 
-    former.shell(1, f"sed -i 's/^name: /name: \\&anchor /' {CONFIG}")
+    former.shell(1, f"sed -i 's/^name: /name: [/' {CONFIG}")
     inspector.refuses(former)
-    former.shell(1, f"sed -i 's/&anchor //' {CONFIG}")
+    former.shell(1, f"sed -i 's/^name: \\[/name: /' {CONFIG}")
 
     with losing_no_write(former):
         url = f"https://{former.address(2)}"
