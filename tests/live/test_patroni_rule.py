@@ -45,7 +45,7 @@ def test_no_edit_that_would_cut_patroni_off_reaches_a_member(pair, project, conn
     with same_primary(pair):
         config = stack.config
         stack.edit(etcd_options={"cipher-suites": ["TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"]})
-        assert_refused(stack.preview(check=False), "etcd exits, because HTTP/2 needs")
+        assert_refused(stack.preview(check=False), "etcd would exit, because HTTP/2 needs")
         stack.write(config)
 
         refused(stack, "refuses its transactions", etcd_options={"max-txn-ops": 1})

@@ -41,8 +41,8 @@ def find(config: Config) -> Iterator[OptionFault]:
             # The unit cannot lift that limit everywhere: in a container, systemd may not raise it.
             problem = Coded(
                 "option-locks-memory",
-                "etcd exits once its database exceeds systemd's limit of locked memory, which is"
-                " at most 8 MiB by default",
+                "etcd would exit once its database exceeds systemd's limit of locked memory, which"
+                " is at most 8 MiB by default",
             )
             yield OptionFault(key, problem, may_run=True)
         for prefix, switch in _SWITCH_OF_PREFIX.items():
@@ -55,7 +55,7 @@ def find(config: Config) -> Iterator[OptionFault]:
         key = persist if persist in config else options.GATES
         problem = Coded(
             "checkpoints-off",
-            "etcd exits, because it cannot persist lease checkpoints that are off",
+            "etcd would exit, because it cannot persist lease checkpoints that are off",
         )
         yield OptionFault(key, problem, f"also turn on {_name_beside(_CHECKPOINT, key)}")
 

@@ -26,7 +26,7 @@ def find(config: Config) -> Iterator[OptionFault]:
     outputs = config.get(_OUTPUTS) or ()
     files = [output for output in outputs if output not in TO_JOURNAL]
     if config.get("logger") == "":
-        yield OptionFault("logger", Coded("logger-empty", "etcd exits, because it is empty"))
+        yield OptionFault("logger", Coded("logger-empty", "etcd would exit, because it is empty"))
     yield from _output_faults(outputs, files, config.get("data-dir", ""))
     if _JOURNAL in outputs and config.get("log-format") == "console":
         problem = Coded(
@@ -43,7 +43,7 @@ def _output_faults(
     if len(outputs) > 1 and (alone := {"default", _JOURNAL}.intersection(outputs)):
         problem = Coded(
             "log-output-not-alone",
-            "etcd exits, because {output} must be the only output",
+            "etcd would exit, because {output} must be the only output",
             output=min(alone),
         )
         yield OptionFault(_OUTPUTS, problem, "write stderr instead, which also goes to the journal")

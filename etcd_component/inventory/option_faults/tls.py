@@ -40,12 +40,14 @@ def find(config: Config, *, has_ecdsa_keys: bool) -> Iterator[OptionFault]:
     """Yield the faults. `has_ecdsa_keys` is false if the members may have other keys."""
     suites = config.get(_KEY) or ()
     if config.get(_MIN) == "TLS1.3" and config.get(_MAX) == "TLS1.2":
-        problem = Coded("tls-versions-reversed", "etcd exits, because it is above tls-max-version")
+        problem = Coded(
+            "tls-versions-reversed", "etcd would exit, because it is above tls-max-version"
+        )
         yield OptionFault(_MIN, problem, "delete one of them")
     elif config.get(_MIN) == "TLS1.3" and suites:
         problem = Coded(
             "cipher-suites-without-tls-1-2",
-            "etcd exits, because the list is for TLS 1.2, which tls-min-version turns off",
+            "etcd would exit, because the list is for TLS 1.2, which tls-min-version turns off",
         )
         yield OptionFault(_KEY, problem, "delete one of them")
     elif suites and (fault := _find_unusable_list(suites, has_ecdsa_keys=has_ecdsa_keys)):
@@ -64,7 +66,7 @@ def _find_unusable_list(suites: Sequence[str], *, has_ecdsa_keys: bool) -> Optio
     if unknown := [suite for suite in suites if suite not in SUITES]:
         problem = Coded(
             "cipher-suite-unknown",
-            "etcd exits, because it has no suite {name}",
+            "etcd would exit, because it has no suite {name}",
             name=format_value(unknown[0]),
         )
         fix = f"delete that entry, or write Go's name for it, such as {_ECDSA}"
@@ -79,7 +81,7 @@ def _find_unusable_list(suites: Sequence[str], *, has_ecdsa_keys: bool) -> Optio
     if {_ECDSA, _RSA}.isdisjoint(suites):
         problem = Coded(
             "cipher-suites-without-http2",
-            "etcd exits, because HTTP/2 needs an ECDHE suite with AES_128_GCM_SHA256",
+            "etcd would exit, because HTTP/2 needs an ECDHE suite with AES_128_GCM_SHA256",
         )
         return OptionFault(
             _KEY, problem, _ADD_ECDSA if has_ecdsa_keys else f"add {_ECDSA} and {_RSA}"

@@ -25,7 +25,7 @@ def find(config: Config) -> Iterator[OptionFault]:
         if config["cors"] != "*" and not _URL.fullmatch(origin):
             problem = Coded(
                 "cors-origin-invalid",
-                "etcd exits, because {origin} is not a URL with a port and without a path",
+                "etcd would exit, because {origin} is not a URL with a port and without a path",
                 origin=format_value(origin),
             )
             yield OptionFault(
@@ -48,7 +48,7 @@ def _listener_problem(url: str) -> Coded | None:
         # Do not repeat the URL, which may hold a password.
         return Coded(
             "metrics-url-invalid",
-            "etcd exits unless each URL has a scheme, an IP address and a port, and no path",
+            "etcd would exit unless each URL has a scheme, an IP address and a port, and no path",
         )
     if int(match["port"]) not in _UNPRIVILEGED_PORTS:
         return Coded(

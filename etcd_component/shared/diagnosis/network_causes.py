@@ -60,8 +60,8 @@ MTU = FindingType(
 PACKET_LOSS = FindingType(
     "packet-loss",
     Section.MEMBERS,
-    "[Some new connections fail](../emergencies/troubleshooting.md#the-network-between-nodes)"
-    " between members, and others work.",
+    "Some new connections between members fail, and others work. Check"
+    " [their network](../emergencies/troubleshooting.md#the-network-between-nodes).",
 )
 PEER_FOREIGN = FindingType(
     "peer-foreign",

@@ -177,8 +177,8 @@ def test_signed_tokens_ignore_the_lifetime():
 def test_the_words_of_a_refusal():
     (refusal,) = refused(NEW, declared(NO_HTTP2))
     assert str(refusal) == (
-        "cluster etcd: etcd_options.cipher-suites: etcd exits, because HTTP/2 needs an ECDHE suite"
-        f" with AES_128_GCM_SHA256; add {ECDSA} to it"
+        "cluster etcd: etcd_options.cipher-suites: etcd would exit, because HTTP/2 needs an"
+        f" ECDHE suite with AES_128_GCM_SHA256; add {ECDSA} to it"
     )
     assert render_for_arguments(refusal.text).startswith("`options.cipher-suites`: ")
 
