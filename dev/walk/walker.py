@@ -265,6 +265,8 @@ class Walker:
         """The update is refused for the expected reason, and the edit can be undone."""
         self.tally.refusals += 1
         outcome = self.site.stack.destroy(check=False) if plan.destroys else self.site.up()
+        if plan.refused in _BY_NODES and self.site.on_call:
+            outcome = self.site.on_call.reach_nodes(self.site.stack, outcome)
         invariants.is_refused(outcome, REASONS[plan.refused])
         for node in plan.returning:
             self.site.lab.start(damage.number_of(node))

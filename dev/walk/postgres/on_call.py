@@ -119,6 +119,19 @@ class OnCall:
         self._say("    the update has kept Patroni's last voter")
         return self._restore_network(advice)
 
+    def reach_nodes(self, stack: Stack, outcome: Outcome) -> Outcome:
+        """Follow the review's refusals for Patroni, until the update reaches the nodes.
+
+        A preview that predicts a refusal of the nodes ends before the checks for Patroni, so only
+        the update shows them.
+        """
+        for _ in range(_ATTEMPTS):
+            is_refused = bool(outcome.status) and "configuration error" in outcome.text
+            if not (is_refused and self._follow(stack, Advice.read(outcome.text), is_refused=True)):
+                break
+            outcome = self._update()
+        return outcome
+
     def defragment(self, run: Callable[[], Outcome]) -> Outcome:
         """Run `etcd-cluster defrag`, and again after each step that a refusal advises."""
         for _ in range(_ATTEMPTS):

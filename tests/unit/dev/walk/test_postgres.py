@@ -386,6 +386,14 @@ def test_a_refusal_for_a_silent_server_brings_it_back(on_call, cause):
     assert not on_call.database.silent
 
 
+@pytest.mark.parametrize(("head", "is_repeated"), [("1 configuration error", True), ("", False)])
+def test_a_refusal_for_patroni_is_followed_before_one_of_the_nodes(on_call, head, is_repeated):
+    on_call.act("silent primary")
+    refused = Outcome(1, f"{head}: the login of node22 could not be tried")
+    assert (on_call.reach_nodes(mock.Mock(), refused) is not refused) is is_repeated
+    assert bool(on_call.database.silent) is not is_repeated
+
+
 def test_a_removal_that_a_silent_server_has_stopped_is_repeated(on_call):
     on_call.act("silent standby")
     kept = Outcome(1, f"etcd-1 was not removed, and nothing was deleted, because {NOT_ASKED}")
