@@ -106,6 +106,13 @@ def test_some_edits_need_an_update_of_their_own(before, model, error):
     assert error in errors if error else not errors
 
 
+def test_a_member_joins_beside_a_new_peer_port_only_if_another_keeps_the_old_one(before):
+    grown = with_all(cluster(4), peer_port=2480)
+    assert refused(before, grown, stage=CheckStage.EDIT) == [Code("join-with-port-change")]
+    replaced = replace(grown, instances=grown.instances[1:])
+    assert refused(before, replaced, stage=CheckStage.EDIT) == []
+
+
 def test_a_member_moves_while_a_peer_port_that_reached_no_node_is_reverted():
     created = exported(cluster(3))
     changed = exported(with_all(cluster(3), peer_port=2480), created)
