@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 
-from etcd_component.model import Cluster
+from etcd_component.model import Cluster, Instance
 from etcd_component.observe.clients import scopes, voters
 from etcd_component.plan import recovery
 from etcd_component.plan.delivery import tokens
@@ -19,6 +19,7 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni.learners import is_visible_learner
 from etcd_component.shared.patroni.scope import V3, ScopesReading
 from etcd_component.state.records.cluster import ClusterRecord
+from etcd_component.status.collect import stored_scopes
 from etcd_component.status.discovery import patroni_scopes
 
 _FRESH_SECONDS = 10
@@ -53,23 +54,35 @@ def read_before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> Patr
     instance = min(
         (each for each in cluster.present if each.name in waiting), key=lambda each: each.learner
     )
-    found, password = waiting[instance.name], cluster.settings.root_password
-    query = Query(
-        (password,) if password else (), found.installed.cluster if found.installed else ""
+    found = waiting[instance.name]
+    reading = _read_unadopted(cluster, instance, found)
+    if reading.error:
+        return PatroniView(reading)
+    return PatroniView(
+        reading,
+        found.access.users,
+        found.access.roles,
+        learners=_find_learners(waiting),
+        adopted_settings=[each.settings for each in waiting.values()],
     )
+
+
+def _read_unadopted(cluster: Cluster, instance: Instance, found: Found) -> ScopesReading:
+    """Read the keys from the member, or from its data if root's password was lost with a state."""
+    password, installed = cluster.settings.root_password, found.installed
+    query = Query((password,) if password else (), installed.cluster if installed else "")
     (machine,) = patroni_scopes.read([instance.node], query)
-    for store in machine.contents.stores:
-        if store.pid == found.pid and not store.error and found.access.is_listed:
-            reading = ScopesReading(tuple(each for each in store.scopes if each.api == V3))
-            learners = _find_learners(waiting)
-            return PatroniView(
-                reading,
-                found.access.users,
-                found.access.roles,
-                learners=learners,
-                adopted_settings=[each.settings for each in waiting.values()],
-            )
-    return PatroniView(ScopesReading(error=machine.error or "its member did not list the keys"))
+    store = next((each for each in machine.contents.stores if each.pid == found.pid), None)
+    if store and found.access.is_listed:
+        if not store.error:
+            return ScopesReading(tuple(each for each in store.scopes if each.api == V3))
+        if store.needs_login and installed:
+            places = [(instance.node.login, found.data_dir)]
+            if stored := stored_scopes.read_newest(installed.cluster, places):
+                # An adoption requires healthy members, so the file is current.
+                return replace(stored, is_stale=False)
+    error = store.error if store else machine.error
+    return ScopesReading(error=error or "its member did not list the keys")
 
 
 def _find_learners(waiting: Mapping[str, Found]) -> list[ObservedMember]:

@@ -35,7 +35,8 @@ def objections(
             scopes=name_scopes(scopes),
             doubt=seen.reading.doubt,
         )
-        yield Objection(text, scopes, [FIND_CAUSE])
+        # The status knows no cluster whose adoption has not begun.
+        yield Objection(text, scopes, ["correct that first" if plan.adopting else FIND_CAUSE])
 
 
 def expected_scopes(reading: ScopesReading, prefixes: Iterable[str]) -> list[Scope]:
