@@ -275,9 +275,10 @@ def test_unmanaged_users_and_roles_are_reported_or_removed_on_request(members: M
     assert "etcd_unmanaged_access: remove" in output
     assert log_in(members, "zoë", "p")
 
-    *_, watches, output = declare(members, *declared, "--remove")
-    assert "until the members restart" in watches
-    assert output == "removed unmanaged user of a, person, zoë and role by hand"
+    assert declare(members, *declared, "--remove") == [
+        "roles and users are up to date",
+        "removed unmanaged user of a, person, zoë and role by hand",
+    ]
     token = members.token()
     assert sorted(members.call(1, "auth/user/list", token=token)["users"]) == ["app", "root"]
     assert sorted(members.call(1, "auth/role/list", token=token)["roles"]) == ["app", "root"]
