@@ -52,6 +52,7 @@ from etcd_component.shared.values.sizes import format_size
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import BackupFirstOptions, BackupOptions
     from etcd_component.agent.system.waits import Waits
@@ -272,7 +273,8 @@ class BackupJob:
             self._prune_first(due)
             may_wait = scheduled and not self._errors
             is_stored = self._back_up(due)
-            if may_wait and self._lacks_snapshot and not is_stored and self._is_paused():
+            may_wait &= self._lacks_snapshot and not is_stored
+            if may_wait and self._is_paused(node_state.read(instance.paths)):
                 say(f"{instance.name}: no backup now; this member waits for an update")
                 return False, []
         elif not self._errors:
@@ -293,18 +295,16 @@ class BackupJob:
             self._errors.append(str(error))
         return is_stored, self._errors
 
-    def _is_paused(self) -> bool:
+    def _is_paused(self, state: NodeState) -> bool:
         """Return whether an update explains that the member gives no snapshot.
 
         That is so while the member joins, just after an update has changed its files, and while an
         operation such as a restore leaves it without a leader. Nothing is wrong with the backups
         then, so the run does not count as a failure. If the pause lasts, their age is reported.
         """
-        paths = self._instance.paths
-        state = node_state.read(paths)
         return (
             not state.has_joined
-            or node_state.files_age(paths) < self._run.waits.quiet
+            or node_state.files_age(self._instance.paths) < self._run.waits.quiet
             or (bool(state.under_way) and not self._client.has_leader(self._instance.client_url))
         )
 
