@@ -27,7 +27,8 @@ from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import AnswerTimeout, ConnectionRefused, Passing, WrongPassword
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.backups.manifest import Manifest
-from etcd_component.shared.backups.stores import DeleteDenied, StoreError
+from etcd_component.shared.backups.stores import DeleteDenied, LocalError, StoreError
+from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.backup_settings import BackupSettings
@@ -801,3 +802,13 @@ def test_a_full_disk_is_not_called_a_failed_encryption(member, monkeypatch):
     monkeypatch.setattr(process, "run", lambda *_: process.Done(1, "", "no space left on device"))
     with pytest.raises(Refusal, match=r"age has failed because of this machine.*Free space"):
         member.run()
+
+
+def test_a_store_that_fails_for_this_machine_is_not_blamed(member, monkeypatch):
+    def fail(*_):
+        raise LocalError("the work directory is full")
+
+    monkeypatch.setattr(Target, "add", fail)
+    with pytest.raises(Refusal, match=r"^etcd-1: the work directory is full"):
+        member.run()
+    assert member.record.for_target("one").failed_node == "etcd-1"
