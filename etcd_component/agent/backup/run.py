@@ -302,10 +302,11 @@ class BackupJob:
         operation such as a restore leaves it without a leader. Nothing is wrong with the backups
         then, so the run does not count as a failure. If the pause lasts, their age is reported.
         """
+        is_busy = bool(state.under_way) or not state.has_joined
         return (
-            not state.has_joined
+            state.is_entering
             or node_state.files_age(self._instance.paths) < self._run.waits.quiet
-            or (bool(state.under_way) and not self._client.has_leader(self._instance.client_url))
+            or (is_busy and not self._client.has_leader(self._instance.client_url))
         )
 
     def _prune_first(self, targets: list[Target]) -> None:

@@ -14,7 +14,7 @@ import pytest
 from etcd_component.agent.backup import report, show
 from etcd_component.agent.backup import run as backup
 from etcd_component.agent.backup.directory_store import DirectoryStore
-from etcd_component.agent.backup.record import BackupRecord
+from etcd_component.agent.backup.record import BackupRecord, forget_own_failures
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.etcd import observe, snapshot_file
@@ -47,8 +47,12 @@ ABANDONED_FILE = "etcd-20200101T000000Z-r1-0123abcd.db"
 """Left over from an interrupted upload."""
 
 
-def refuse_connection(*_):
-    raise ConnectionRefused("connection refused")
+def refuse_connections(member, monkeypatch):
+    def refuse(*_):
+        raise ConnectionRefused("connection refused")
+
+    monkeypatch.setattr(member, "call", refuse)
+    monkeypatch.setattr("time.sleep", lambda _: pytest.fail("it waits for a stopped member"))
 
 
 def change_files(member, age):
@@ -105,7 +109,13 @@ def test_a_backup_waits_for_an_election(member, monkeypatch, method, error, seco
         (markers.note_stopped_for_restore, False, True, 0),
         (lambda paths: markers.begin_move(paths, "10.0.0.9"), False, True, 0),
         (lambda paths: paths.membership.unlink(), False, True, 0),
-        (lambda paths: paths.membership.unlink(), True, True, 0),  # It joins, as a learner.
+        (lambda paths: paths.membership.unlink(), True, True, 1),
+        (
+            lambda paths: paths.membership.write_text("initial-cluster-state: existing\n"),
+            True,
+            True,
+            0,
+        ),
         (lambda paths: None, False, True, 1),
         (markers.note_stopped_for_restore, True, True, 1),
         (markers.note_stopped_for_restore, False, False, 1),
@@ -118,7 +128,7 @@ def test_timer_counts_no_failure_while_an_update_has_stopped_the_member(
     begin(member.machine.paths)
     change_files(member, HOUR)
     member.serves = serves
-    monkeypatch.setattr(member, "call", refuse_connection)
+    refuse_connections(member, monkeypatch)
     with pytest.raises(Refusal, match="gives no snapshot") if failures else nullcontext():
         member.run(scheduled=scheduled)
     assert member.record.failures == failures
@@ -136,7 +146,7 @@ def test_timer_counts_no_failure_while_an_update_restarts_the_member(
     if is_cut_short:
         monkeypatch.setattr(snapshot_file, "receive", lambda *_: False)
     else:
-        monkeypatch.setattr(member, "call", refuse_connection)
+        refuse_connections(member, monkeypatch)
     with pytest.raises(Refusal, match="snapshot") if failures else nullcontext():
         member.run()
     assert member.record.failures == failures
@@ -154,7 +164,7 @@ def test_timer_counts_other_failures_right_after_an_update(member):
 def test_broken_target_is_reported_while_an_update_has_stopped_the_member(member, monkeypatch):
     markers.note_stopped_for_restore(member.machine.paths)
     member.serves, member.stores["two"].error = False, "access denied"
-    monkeypatch.setattr(member, "call", refuse_connection)
+    refuse_connections(member, monkeypatch)
     with pytest.raises(Refusal, match="access denied"):
         member.run()
     assert "access denied" in member.record.for_target("two").error
@@ -812,3 +822,8 @@ def test_a_store_that_fails_for_this_machine_is_not_blamed(member, monkeypatch):
     with pytest.raises(Refusal, match=r"^etcd-1: the work directory is full"):
         member.run()
     assert member.record.for_target("one").failed_node == "etcd-1"
+
+
+def test_a_restore_creates_no_record_on_a_member_without_backups(tmp_path):
+    forget_own_failures(tmp_path / "record")
+    assert not (tmp_path / "record").exists()
