@@ -245,6 +245,8 @@ class Observations:
     """The settings of sudo on the machines that are about to get secrets."""
     to_adopt: Mapping[str, Mapping[str, Found]] = field(default_factory=dict)
     """The members that still run as before their adoption, by cluster and instance."""
+    healthy_in_adoption: Mapping[str, Mapping[str, Found]] = field(default_factory=dict)
+    """The healthy members of an interrupted adoption, by cluster and instance."""
     stopped_in_adoption: Collection[str] = ()
     """The instances that an interrupted adoption has left without a running etcd."""
     not_restored: Collection[str] = ()

@@ -5,13 +5,17 @@ import re
 import pytest
 
 from dev.clients.etcdctl import EtcdctlClient
+from dev.clients.patroni import SHORT_TIMES
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, processes, shell, traces
 from tests.live.adoptions import inspected
 from tests.live.conftest import inventory
 from tests.live.data import back_up, keys
 from tests.live.hosts import names
+from tests.live.patroni_pair import CLIENTS, pair, same_primary, start_cluster_and_pair
 from tests.live.runs import destroy_once_allowed, words
+
+__all__ = ["pair"]
 
 pytestmark = [pytest.mark.feature("lost-state"), pytest.mark.slow]
 
@@ -142,3 +146,23 @@ def test_unfinished_adoption_is_given_up_and_root_is_reset_without_backups(nodes
     assert keys(connect(stack)) == ["/kept"]
     destroy_once_allowed(stack)
     assert traces(nodes, FIRST) == ["/opt/etcd"]
+
+
+@pytest.mark.feature("lost-state", "half-done")
+def test_an_interrupted_adoption_goes_on_under_patroni(nodes, project, pair, tmp_path):
+    lost = start_cluster_and_pair(project, pair, tmp_path, {"etcd_backup": True}, **SHORT_TIMES)
+    config = inspected(project, 3)[0]
+    variables = config["inventory"]["etcd"]["vars"]
+    del variables["etcd_roles"]
+    variables["etcd_clients"] = CLIENTS
+    stack = project.stack(config)
+    for name in CLIENTS:
+        password = lost.output("user_passwords")[name]
+        stack.set_secret(f"inventory.etcd.vars.etcd_clients.{name}.password", password, nested=True)
+    former_claim = shell(nodes, FIRST, f"cat {ETC}/claim")
+
+    with same_primary(pair):
+        stack.kill_up_when("etcd-1-binary created")
+        assert shell(nodes, FIRST, f"cat {ETC}/claim") != former_claim
+        assert "reset by the user etcd-backup" in words(stack.up())
+    assert stack.status().status == 0

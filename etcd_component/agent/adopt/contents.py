@@ -19,6 +19,8 @@ from etcd_component.shared.adoption.adoption import endpoint
 from etcd_component.shared.adoption.contents import DATA_PARENTS, ClusterKeys, Contents, Query
 from etcd_component.shared.io.output import print_json, refuse
 from etcd_component.shared.machine.paths import CONFIGURATIONS, Paths, clusters
+from etcd_component.shared.patroni import parser
+from etcd_component.shared.restore import database_file, patroni_keys
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,7 +38,7 @@ def run(run: Run) -> None:
         refuse('standard input is not a query such as {"root_passwords": ["..."]}')
     running = [_with_own_files(found) for found in discover.read_configurations()]
     stores = tuple(
-        _read_store(found, query.root_passwords)
+        _read_store(found, query)
         for found in running
         if query.cluster == (found.installed.cluster if found.installed else "")
     )
@@ -62,7 +64,7 @@ def _with_own_files(found: Found) -> Found:
     return replace(found, settings=values, client=client, peer=peer)
 
 
-def _read_store(found: Found, passwords: Sequence[str]) -> ClusterKeys:
+def _read_store(found: Found, query: Query) -> ClusterKeys:
     store = ClusterKeys(found.pid, address=_find_own_address(found))
     if found.config_file and not found.settings:
         return replace(store, error=f"its port is unknown: {found.unreadable}")
@@ -71,13 +73,23 @@ def _read_store(found: Found, passwords: Sequence[str]) -> ClusterKeys:
     is_trusted = processes.is_started_by_root(found)
     try:
         with contextlib.closing(client_port.connect(found)) as port:
-            store = keys.read(store, port, passwords if is_trusted else ())
+            store = keys.read(store, port, query.root_passwords if is_trusted else ())
     except ApiError as error:
         return replace(store, error=str(error))
     if store.needs_login and not is_trusted:
         problem = f"it requires a login, and a process that {found.user} started gets no password"
         return replace(store, error=problem, needs_login=False)
+    if store.needs_login and query.may_read_file and found.installed:
+        return _read_file(store, Path(found.data_dir, "member", "snap", "db"))
     return store
+
+
+def _read_file(store: ClusterKeys, file: Path) -> ClusterKeys:
+    try:
+        scopes = parser.parse_scopes(patroni_keys.read(file))
+    except (database_file.Damaged, OSError) as error:
+        return replace(store, error=f"no login works, and {file} cannot be read ({error})")
+    return replace(store, scopes=tuple(scopes), error="", needs_login=False)
 
 
 def _find_own_address(found: Found) -> str:

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
 
-from etcd_component.model import Cluster, Instance
+from etcd_component.model import Cluster
 from etcd_component.observe.clients import scopes, voters
 from etcd_component.plan import recovery
 from etcd_component.plan.delivery import tokens
@@ -19,7 +19,6 @@ from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni.learners import is_visible_learner
 from etcd_component.shared.patroni.scope import V3, ScopesReading
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.status.collect import stored_scopes
 from etcd_component.status.discovery import patroni_scopes
 
 _FRESH_SECONDS = 10
@@ -46,56 +45,46 @@ def observe(stack: StackPlan) -> dict[str, PatroniView]:
     return seen | {each.name: _read_before_deletion(each) for each in deleted}
 
 
-def read_before_adoption(cluster: Cluster, waiting: Mapping[str, Found]) -> PatroniView:
-    """Read Patroni's keys through the node of a member that is still to be adopted.
+def read_before_adoption(cluster: Cluster, members: Mapping[str, Found]) -> PatroniView:
+    """Read Patroni's keys through the node of a member, without a login from the state.
 
-    `waiting` holds these members by instance name.
+    `members` holds healthy members by instance name. If root's password was lost with a state, the
+    keys come from the database file, which is current on a healthy member.
     """
     instance = min(
-        (each for each in cluster.present if each.name in waiting), key=lambda each: each.learner
+        (each for each in cluster.present if each.name in members), key=lambda each: each.learner
     )
-    found = waiting[instance.name]
-    reading = _read_unadopted(cluster, instance, found)
-    if reading.error:
-        return PatroniView(reading)
-    return PatroniView(
-        reading,
-        found.access.users,
-        found.access.roles,
-        learners=_find_learners(waiting),
-        adopted_settings=[each.settings for each in waiting.values()],
+    found, password = members[instance.name], cluster.settings.root_password
+    query = Query(
+        (password,) if password else (),
+        found.installed.cluster if found.installed else "",
+        may_read_file=True,
     )
-
-
-def _read_unadopted(cluster: Cluster, instance: Instance, found: Found) -> ScopesReading:
-    """Read the keys from the member, or from its data if root's password was lost with a state."""
-    password, installed = cluster.settings.root_password, found.installed
-    query = Query((password,) if password else (), installed.cluster if installed else "")
     (machine,) = patroni_scopes.read([instance.node], query)
     store = next((each for each in machine.contents.stores if each.pid == found.pid), None)
-    if store and found.access.is_listed:
-        if not store.error:
-            return ScopesReading(tuple(each for each in store.scopes if each.api == V3))
-        if store.needs_login and installed:
-            places = [(instance.node.login, found.data_dir)]
-            if stored := stored_scopes.read_newest(installed.cluster, places):
-                # An adoption requires healthy members, so the file is current.
-                return replace(stored, is_stale=False)
-    error = store.error if store else machine.error
-    return ScopesReading(error=error or "its member did not list the keys")
+    if store is None or store.error or not found.access.is_listed:
+        error = store.error if store else machine.error
+        return PatroniView(ScopesReading(error=error or "its member did not list the keys"))
+    return PatroniView(
+        ScopesReading(tuple(each for each in store.scopes if each.api == V3)),
+        found.access.users,
+        found.access.roles,
+        learners=_find_learners(members),
+        adopted_settings=[each.settings for each in members.values()],
+    )
 
 
-def _find_learners(waiting: Mapping[str, Found]) -> list[ObservedMember]:
-    """Return the learners among the running members that are still to be adopted."""
+def _find_learners(members: Mapping[str, Found]) -> list[ObservedMember]:
+    """Return the learners among the running members of a cluster that is being adopted."""
     return [
         replace(ObservedMember.from_entry(found.member), error="", version=found.version)
-        for found in waiting.values()
+        for found in members.values()
         if found.member and is_visible_learner(found.member)
     ]
 
 
 def _is_managed(stack: StackPlan, plan: ClusterPlan) -> bool:
-    """Return whether no member is left to adopt, so that the state has a login for all of them."""
+    """Return whether no member is left to adopt, so that the state's login is tried first."""
     return not plan.adopting or stack.observed.to_adopt.get(plan.cluster.name) == {}
 
 
@@ -130,6 +119,12 @@ def _read_view(stack: StackPlan, plan: ClusterPlan) -> PatroniView:
         with_learners=tokens.may_end(stack, plan),
     )
     view = voters.read_with_health(plan, read)
+    if view.is_unread and (healthy := stack.observed.healthy_in_adoption.get(plan.cluster.name)):
+        # After a lost state, the stack's login works only once the adoption has reset it.
+        through_node = read_before_adoption(plan.cluster, healthy)
+        view = (
+            replace(view, reading=through_node.reading) if through_node.is_unread else through_node
+        )
     observed = replace(stack.observed, patroni={plan.cluster.name: view})
     if (
         view.reading.error

@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
@@ -48,6 +48,8 @@ class Inspected:
     """The running members that this stack has not taken over yet, by instance name."""
     stopped: tuple[str, ...] = ()
     """The instances whose machines answer, and run no etcd."""
+    healthy: Mapping[str, Found] = field(default_factory=dict)
+    """The healthy members of an interrupted adoption, taken over or not, by instance name."""
 
 
 def inspect_cluster(plan: ClusterPlan, checksums: releases.Checksums) -> Inspected:
@@ -111,20 +113,29 @@ def _inspect_resumed(plan: ClusterPlan, answers: Mapping[Instance, Inspection]) 
     else is refused here: each node checks the cluster's health before it stops its member.
     """
     cluster, to_adopt = plan.cluster, [member.instance for member in plan.joining]
-    waiting = {
+    running = {
         each: found
         for each, answer in answers.items()
-        if each in to_adopt
-        and isinstance(found := _choose_member(cluster, each, answer), Found)
-        and found.origin != OURS
-        and not obstacles(found)
+        if isinstance(found := _choose_member(cluster, each, answer), Found)
+    }
+    waiting = {
+        each: found
+        for each, found in running.items()
+        if each in to_adopt and found.origin != OURS and not obstacles(found)
     }
     _refuse(
         (each, _problems(cluster, found, from_instance(cluster, each)))
         for each, found in waiting.items()
     )
     stopped = tuple(each.name for each, seen in answers.items() if not (seen.running or seen.error))
-    return Inspected(cluster, {each.name: found for each, found in waiting.items()}, stopped)
+    healthy = {
+        each.name: found
+        for each, found in running.items()
+        if found.cluster_id == from_instance(cluster, each).cluster_id and not found.unhealthy
+    }
+    return Inspected(
+        cluster, {each.name: found for each, found in waiting.items()}, stopped, healthy
+    )
 
 
 def _problems(cluster: Cluster, found: Found, wish: Wanted) -> list[MachineFinding]:

@@ -90,7 +90,7 @@ def inspect_adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
     Connect even if `drift` is off, because the resources of an adoption depend on what runs on the
     nodes. Raises InvalidInventory.
     """
-    clusters, waiting, views = [], {}, {**stack.observed.patroni}
+    clusters, waiting, healthy, views = [], {}, {}, {**stack.observed.patroni}
     stopped: list[str] = []
     for plan in stack.clusters:
         if not plan.adopting:
@@ -101,10 +101,17 @@ def inspect_adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
             warn(warning)
         clusters.append(found.cluster)
         waiting[plan.cluster.name] = found.waiting
+        healthy[plan.cluster.name] = found.healthy
         stopped += found.stopped
         if found.waiting and _may_connect(stack) and not stack.configuration.unknown:
             views[plan.cluster.name] = patroni.read_before_adoption(found.cluster, found.waiting)
-    seen = replace(stack.observed, to_adopt=waiting, stopped_in_adoption=stopped, patroni=views)
+    seen = replace(
+        stack.observed,
+        to_adopt=waiting,
+        healthy_in_adoption=healthy,
+        stopped_in_adoption=stopped,
+        patroni=views,
+    )
     return replace(_with_clusters(stack, clusters), observed=seen)
 
 

@@ -24,6 +24,8 @@ class Query:
 
     If empty, all etcds that etcd-node did not install are read.
     """
+    may_read_file: bool = False
+    """Whether the scopes come from the database file if no login works. That needs a `cluster`."""
 
 
 @dataclass(frozen=True)

@@ -119,11 +119,19 @@ def iter_revisions(file: Path) -> Iterator[tuple[bytes, int, bool]]:
 def find_keys(file: Path, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
     """Return the keys that contain a match and exist at the last revision, with their values.
 
-    Whole pages are searched first, so the pattern must have no anchors. If the member writes
-    meanwhile, the keys may be incomplete. Raises Damaged, OSError.
+    Whole pages are searched first, so the pattern must have no anchors. The member may be running.
+    If it commits a transaction meanwhile, the search may miss keys, so it is repeated until two
+    searches find the same ones. Raises Damaged, OSError.
     """
-    with file.open("rb") as stream:
-        return _Reader(stream).keys(wanted)
+    former = None
+    for _ in range(_COPY_ATTEMPTS):
+        before = read(file).transaction
+        with file.open("rb") as stream:
+            found = _Reader(stream).keys(wanted)
+        if read(file).transaction == before or found.keys() == former:
+            return found
+        former = found.keys()
+    raise Damaged("it changes while it is read")
 
 
 def copy_as_snapshot(file: Path, snapshot: Path) -> None:

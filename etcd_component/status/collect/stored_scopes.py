@@ -28,14 +28,8 @@ def read_from(cluster: DesiredCluster, members: Iterable[DesiredMember]) -> Scop
     """Return the scopes in the newest data of these members; None if no node can read them."""
     if "kubernetes" in cluster.client_kinds and not cluster.patroni_clients:
         return None  # Skip the large database of Kubernetes, as no Patroni client is declared.
-    return read_newest(
-        cluster.name, [(each.login, each.data_dir) for each in members if each.login]
-    )
-
-
-def read_newest(cluster: str, places: Iterable[tuple[Login, str]]) -> ScopesReading | None:
-    """Return the scopes in the newest of these data directories; None if none can be read."""
-    answers = filter(None, for_each(partial(_read_from_node, cluster), [*places]))
+    places = [(each.login, each.data_dir) for each in members if each.login]
+    answers = filter(None, for_each(partial(_read_from_node, cluster.name), places))
     newest = max(answers, key=lambda each: each["revision"], default=None)
     if newest is None:
         return None

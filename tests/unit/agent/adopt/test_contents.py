@@ -6,13 +6,16 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.adopt import contents
+from etcd_component.agent.adopt import contents, installed
 from etcd_component.agent.system import host
 from etcd_component.etcd_api import connection
+from etcd_component.shared.adoption.found import Installed
 from etcd_component.shared.io.output import Refusal
 from tests.support.servers.cloud import serving
 from tests.unit.agent.adopt.foreign_member import proc
 from tests.unit.agent.fake_machine import machine
+from tests.unit.helpers.clients.moving import keys
+from tests.unit.helpers.etcd.databases import database
 
 __all__ = ["machine", "proc"]
 
@@ -55,11 +58,36 @@ def etcd(proc, monkeypatch):
 
 @pytest.fixture
 def read(capsys):
-    def store():
-        contents.run(SimpleNamespace(stdin='{"root_passwords": ["word"]}'))
+    def store(**query):
+        contents.run(SimpleNamespace(stdin=json.dumps(query or {"root_passwords": ["word"]})))
         return SimpleNamespace(**json.loads(capsys.readouterr().out)["stores"][0])
 
     return store
+
+
+@pytest.fixture
+def locked(etcd, tmp_path, monkeypatch):
+    """A member of this package that wants a login. Returns its database file."""
+    etcd.start(f"--data-dir={tmp_path}/data")
+    etcd.answers[RANGE] = (400, '{"message": "etcdserver: user name is empty"}')
+    monkeypatch.setattr(installed, "read", lambda _: Installed("etcd", "etcd-1", "owner"))
+    (tmp_path / "data/member/snap").mkdir(parents=True)
+    (file := tmp_path / "data/member/snap/db").write_bytes(database(keys=keys("db-1 db-2")))
+    return file
+
+
+def test_without_a_login_the_scopes_come_from_the_data_on_request(locked, read):
+    store = read(cluster="etcd", may_read_file=True)
+    assert (store.error, [each["leader"] for each in store.scopes]) == ("", ["db-1"])
+    assert read(cluster="etcd").needs_login
+    locked.write_bytes(b"")
+    error = read(cluster="etcd", may_read_file=True).error
+    assert error == f"no login works, and {locked} cannot be read (it is empty)"
+
+
+def test_the_data_of_another_tools_member_is_not_read(locked, read, monkeypatch):
+    monkeypatch.setattr(installed, "read", lambda _: None)
+    assert read(may_read_file=True).needs_login
 
 
 def test_an_etcd_that_asks_for_no_login_gets_no_password(etcd, read):

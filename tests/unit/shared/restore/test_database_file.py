@@ -60,6 +60,19 @@ def test_values_of_several_transactions_are_not_returned(busy):
         database_file.read_values(busy, b"meta")
 
 
+def test_keys_are_searched_until_two_searches_agree(busy, monkeypatch):
+    searches = iter([{b"a": b"1"}, {b"a": b"2", b"b": b"2"}, {b"a": b"3", b"b": b"3"}])
+    monkeypatch.setattr(database_file._Reader, "keys", lambda *_: next(searches))
+    assert database_file.find_keys(busy, re.compile(b".")) == {b"a": b"3", b"b": b"3"}
+
+
+def test_keys_that_differ_in_each_search_are_not_returned(busy, monkeypatch):
+    numbers = itertools.count()
+    monkeypatch.setattr(database_file._Reader, "keys", lambda *_: {next(numbers): b""})
+    with pytest.raises(Damaged, match="changes while it is read"):
+        database_file.find_keys(busy, re.compile(b"."))
+
+
 def test_a_copy_of_several_transactions_is_no_snapshot(busy, tmp_path):
     with pytest.raises(Damaged, match="changes while it is copied"):
         database_file.copy_as_snapshot(busy, tmp_path / "snapshot")
