@@ -133,6 +133,8 @@ class MemberPlan:
     """The rendered configuration file and systemd unit."""
     peers: str
     """The members that a join contacts, as `name=peer-url,...`, including those that will leave."""
+    former_peer_ports: tuple[int, ...]
+    """The other peer ports at which the member may listen until its rollout."""
     resumes_bootstrap: bool
     """The instance was waiting for other founders when the last update ended."""
     is_promoted: bool

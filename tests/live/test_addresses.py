@@ -105,6 +105,26 @@ def test_a_member_moves_while_a_new_peer_port_is_half_done(network, project, con
     assert stack.up().changed == {}
 
 
+@pytest.mark.feature("addresses", "half-done")
+@pytest.mark.parametrize("is_half_done", [False, True])
+def test_a_member_joins_before_a_new_peer_port_is_in_use(network, project, connect, is_half_done):
+    stack = project.stack(inventory(network, 2))
+    stack.up()
+    connect(stack)("put", "kept", "yes")
+    stack.edit(etcd_peer_port=2480)
+    if is_half_done:
+        stack.pulumi("up", "--yes", "--skip-preview", "--target", "**-config")
+        assert shell(network, 11, "grep -c :2480 /etc/etcd/etcd/etcd.yaml") == "2"
+        members = connect(stack).members().values()
+        assert {each["peerURLs"][0][-5:] for each in members} == {":2380"}
+
+    write(stack, network, 10, 11, 12)
+    stack.up()
+    identity(connect(stack), network, 10, 11, 12, peer_port=2480)
+    assert connect(stack)("get", "kept", "--print-value-only") == "yes"
+    assert stack.up().changed == {}
+
+
 def test_members_behind_nat_and_on_a_secondary_address(network, project, connect: Connect):
     public, private, primary = (address(network, number) for number in (NAT, 10, 11))
     # The node itself cannot reach its public address.

@@ -26,7 +26,6 @@ REASONS = {
     "number": "this machine is etcd-",
     "answers": "so it is not lost",
     "password": "never had a password of generation",
-    "port": "cannot join in the update that changes",
     "quorum": "quorum",
     "rename": "a cluster cannot be renamed",
     "safeguard": "protected|marked for protection",

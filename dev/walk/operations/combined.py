@@ -68,14 +68,12 @@ def _refusal(before: Cluster, after: Cluster) -> str:
     leaving = before.hosts.keys() - after.hosts.keys()
     taken = {host.node for host in before.hosts.values()}
     removes = leaving or before.users - after.users
-    peer_ports = {each.variables.get("etcd_peer_port", 2380) for each in (before, after)}
     applies = {
         "safeguard": leaving and before.guarded,
         "demote": before.voters.keys() & after.learners.keys(),
         "learners": joining and before.learners.keys() - after.voters.keys(),
         "number": any(after.hosts[seq].node in taken for seq in joining),
         "joins": changed("etcd_version") and joining,
-        "port": len(peer_ports) > 1 and joining and not leaving,
         "former": changed("etcd_root_password_generation") and removes,
     }
     return next((reason for reason, is_so in applies.items() if is_so), "")

@@ -1,6 +1,7 @@
 """The plan of which members join, restart, rejoin, move and leave."""
 
 from collections.abc import Collection, Mapping
+from dataclasses import replace
 from types import MappingProxyType
 
 from etcd_component import render
@@ -41,6 +42,16 @@ def build_plan(
     # Count the leaving members as peers too. They leave only after all joins, and may be the only
     # running members if one edit replaces the whole cluster.
     former = [f"{name}={url}" for name, url in previous.peer_urls.items() if name not in declared]
+    # Joins come before the rolling restart, so the members may still listen at former ports.
+    ports = {
+        each.name: moves.former_peer_ports(previous.instance(each.name), each)
+        for each in cluster.instances
+    }
+    former += [
+        f"{each.name}={replace(each, peer_port=port).peer_url}"
+        for each in cluster.instances
+        for port in ports[each.name]
+    ]
 
     def member(instance: Instance) -> MemberPlan:
         applied = previous.instance(instance.name)
@@ -59,6 +70,7 @@ def build_plan(
             node=nodes.build_plan(previous, cluster, instance, restore, destroy),
             files=files,
             peers=",".join(filter(None, [cluster.peers_of(instance), *former])),
+            former_peer_ports=ports[instance.name],
             resumes_bootstrap=applied.bootstrapping and nodes.is_correctable(previous, instance),
             is_promoted=is_promoted,
             changes_only_url_form=changes_only_url_form,

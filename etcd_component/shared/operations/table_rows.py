@@ -566,23 +566,6 @@ _IN_ONE_UPDATE = (
             ),
         ),
     ),
-    # Joins come before the rolling restart, so a new member would look for the others at a port
-    # that they do not use yet. It does find a leaving member, and the seed of a restore.
-    TableRow(
-        "join-with-port-change",
-        (Op.PORT_CHANGE,),
-        (Op.GROW,),
-        stages=(OperationStage.SAME_UPDATE,),
-        unless=(Op.SHRINK, Op.RESTORE),
-        clause=Text("in the update that changes {etcd_peer_port}"),
-        ways=(
-            Remedy(
-                "{undo}, run {up}, and then repeat it",
-                undo=Manual(Action.UNDO_EDIT, "undo the edit that adds them"),
-                up=UP,
-            ),
-        ),
-    ),
     TableRow(
         "access-with-password-change",
         (Op.PASSWORD_ROTATION,),

@@ -79,6 +79,7 @@ def instance_record(
         passwords=state.secret_text(resource_types.INSTANCE, name, "passwords"),
         declared_peer_url=output("peer_url") or "",
         declared_client_url=output("client_url") or "",
+        former_peer_ports=tuple(map(int, output("former_peer_ports") or ())),
         resource_ids=frozenset(output("resource_ids") or ()),
         data_notices=tuple(state.names(resource_types.DATA_DIRECTORY, f"{name}: ")),
         was_reached=bool(contact or node),

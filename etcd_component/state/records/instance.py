@@ -148,6 +148,8 @@ class InstanceRecord(MachineRecord):
     `declared`.
     """
     declared_client_url: str = ""
+    former_peer_ports: tuple[int, ...] = ()
+    """The other peer ports at which the member may have listened when the last update began."""
     resource_ids: frozenset[str] = frozenset()
     """Digests of the IDs of the Pulumi resources, such as a VM, that provide the machine.
 

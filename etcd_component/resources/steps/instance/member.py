@@ -128,6 +128,8 @@ def roll_out(
     create = steps.command("rollout", version, *steps.move, more=fingerprint)
     desired = _desired_state(steps, create)
     outputs = {"client_url": model.client_url, "peer_url": model.peer_url, "desired": desired}
+    if ports := steps.member.former_peer_ports:
+        outputs["former_peer_ports"] = list(ports)
     if model.node.resource_ids:
         outputs["resource_ids"] = _resource_ids(steps)
     if passwords := passwords_digest(steps.cluster):

@@ -1,5 +1,6 @@
 """Members whose machines get new addresses: refusals, words and resources."""
 
+import re
 from dataclasses import replace
 
 import pytest
@@ -106,11 +107,28 @@ def test_some_edits_need_an_update_of_their_own(before, model, error):
     assert error in errors if error else not errors
 
 
-def test_a_member_joins_beside_a_new_peer_port_only_if_another_keeps_the_old_one(before):
-    grown = with_all(cluster(4), peer_port=2480)
-    assert refused(before, grown, stage=CheckStage.EDIT) == [Code("join-with-port-change")]
-    replaced = replace(grown, instances=grown.instances[1:])
-    assert refused(before, replaced, stage=CheckStage.EDIT) == []
+def peers_of_join(model, previous):
+    script = recorded(model, before=previous).command("etcd-4-member").script
+    return re.search(r"--peers (\S+)", script)[1].split(",")
+
+
+def test_a_join_looks_for_members_at_each_port_that_they_may_listen_at():
+    created, grown = exported(cluster(3)), with_all(cluster(4), peer_port=2480)
+    changed = exported(with_all(cluster(3), peer_port=2480), created)
+    installed = dict(interrupted(created, changed))["after etcd-3-config"]
+    for previous in (parse(created), parse(begun(created, changed)), installed):
+        assert refused(previous, grown) == []
+        own = [each for each in peers_of_join(grown, previous) if each.startswith("etcd-1=")]
+        assert own == [f"etcd-1=https://{OLD}:2480", f"etcd-1=https://{OLD}:2380"]
+    assert ":2380" not in str(peers_of_join(grown, parse(changed)))
+
+
+def test_a_former_peer_port_is_remembered_through_several_failed_updates():
+    state = exported(cluster(3))
+    for port in (2480, 2580):
+        state = begun(state, exported(with_all(cluster(3), peer_port=port), state))
+    peers = peers_of_join(cluster(4), parse(state))
+    assert {each.rpartition(":")[2] for each in peers} == {"2380", "2480", "2580"}
 
 
 def test_a_member_moves_while_a_peer_port_that_reached_no_node_is_reverted():
