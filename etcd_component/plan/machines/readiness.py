@@ -217,6 +217,17 @@ def _check_move(previous: ClusterRecord, instance: Instance, answer: Answer) -> 
             "give this address {seq}",
             seq=Edit("etcd_seq", previous.instances[other].seq, instance.name),
         )
+    elif not other and NO_DATA not in answer.output:
+        reason = Coded(
+            "move-to-unclaimed-data",
+            "the data in {data_dir} there belongs to no stack",
+            data_dir=instance.data_dir,
+        )
+        fix = by_hand(
+            Action.LOOK,
+            "check the address. If the member was handed back to its former tool, undo this edit,"
+            " and give the machine its former address again",
+        )
     else:
         reason = Coded(
             "move-without-data", "its data is not in {data_dir} there", data_dir=instance.data_dir

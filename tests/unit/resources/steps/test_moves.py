@@ -8,6 +8,7 @@ import pytest
 from etcd_component.model import Monitor
 from etcd_component.observe.nodes import machines
 from etcd_component.plan.checks import CheckStage, run_stages
+from etcd_component.plan.observations import NO_DATA
 from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.ssh.connections.probe import Answer
@@ -174,7 +175,9 @@ def test_a_learner_can_return_from_half_a_change_of_its_peer_url(edit):
         ("name=etcd-2\nowner={owner}", "", "give this address etcd_seq: 2"),
         ("name=etcd-1\nowner=another", "", "its data is not in /data/etcd there"),
         ("name=etcd-1\nowner={owner}\nleft=today", "", "its data is not in"),
-        ("no-data-here", "", "a new etcd_seq in the same edit"),
+        (NO_DATA, "", "its data is not in /data/etcd there"),
+        (NO_DATA, "", "a new etcd_seq in the same edit"),
+        ("", "", "If the member was handed back to its former tool, undo this edit"),
         ("", "no route to host", "no SSH login (no route to host)"),
     ],
 )
