@@ -93,6 +93,21 @@ def test_with_use_proxies_only_the_proxies_are_tried(server, etcd, closed):
     )
 
 
+def test_a_stopped_patroni_tries_the_proxies_in_its_file(server, etcd, closed):
+    file = server.one_file(bundle := etcd.bundle())
+    file.write_text(file.read_text() + "  use_proxies: true\n")
+    assert probes(server, bundle, etcd.endpoint, closed) == (
+        Probe((etcd.endpoint,), (), KEY, uses_proxies=True),
+    )
+
+
+def test_patronis_setting_means_nothing_in_the_file_of_vip_manager(server, etcd, second):
+    bundle, name = etcd.bundle("vip", "vip-manager", "/pg/main/leader"), "vip-manager.yml"
+    server.write(name, server.copy(bundle, "vip-manager") + "etcd3: {use_proxies: true}\n")
+    server.install(name, "vip-manager.service")
+    assert probes(server, bundle, etcd.endpoint, second) == (Probe((etcd.endpoint, second), ()),)
+
+
 @pytest.fixture
 def bound(server, etcd):
     """Start a Patroni with `use_proxies` on the first member; return its file."""

@@ -1,14 +1,17 @@
 """Where a snapshot is restored to verify it, and which ones do not pass."""
 
 import io
+import signal
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 
 from etcd_component.agent.backup import verify
+from etcd_component.agent.member.process.scratch_etcd import ScratchEtcd
 from etcd_component.agent.probes import crash
 from etcd_component.agent.system import host
+from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from tests.unit.agent.fake_programs import programs
 
@@ -115,3 +118,9 @@ def test_no_snapshot_is_blamed_if_the_machine_ends_etcd(
     programs.crashes_at_start = 1
     monkeypatch.setattr(crash, "read", lambda _: crash.Crash(logged))
     joined.refuses(VERIFY, "^etcd has failed because of this machine")
+
+
+def test_no_snapshot_is_blamed_if_etcd_is_killed_before_it_logs(tmp_path):
+    killed = ScratchEtcd(SimpleNamespace(poll=lambda: -signal.SIGKILL), 0, tmp_path / "log")
+    with pytest.raises(Refusal, match="etcd was killed, as when this machine runs out of memory"):
+        killed.require_running()

@@ -148,3 +148,9 @@ def test_no_interim_user_is_made_without_roles_to_copy(node, etcd, writes):
 @pytest.mark.parametrize("kind", ["user", "role"])
 def test_root_is_not_retired(node, kind):
     node.refuses(f"retire --{kind} root", Code("root-is-built-in", kind=kind))
+
+
+@pytest.mark.parametrize(("user", "deleted"), [("pg", ["user/delete"]), ("old", [])])
+def test_only_the_interim_users_of_the_named_user_are_retired(node, writes, user, deleted):
+    node.run(f"retire --interim {user}", f"{ROOT}\n")
+    assert writes == deleted

@@ -1,5 +1,7 @@
 """A join that waits for another learner fails as soon as that learner's step has failed."""
 
+from unittest.mock import Mock
+
 import pytest
 
 from etcd_component.agent.commands import NODE
@@ -179,3 +181,19 @@ def test_a_join_that_succeeds_signals_no_failure(etcd):
     etcd.make_new()
     etcd.run("join", **OPTIONS)
     assert not has_sent(etcd, "failed")
+
+
+def test_an_interrupted_step_ends_without_signalling_a_failure(etcd):
+    etcd.members[1]["isLearner"] = True
+    with pytest.raises(KeyboardInterrupt), siblings_of(etcd):
+        raise KeyboardInterrupt
+    assert not has_sent(etcd, "failed")
+
+
+def test_a_waiting_step_does_not_read_the_metrics_at_each_attempt(etcd, monkeypatch):
+    siblings, readings = siblings_of(etcd), Mock(return_value={})
+    monkeypatch.setattr("etcd_component.agent.lifecycle.siblings._read_counts", readings)
+    for pause in (0, 0, 5):
+        etcd.now += pause
+        siblings.refuse_if_failed(siblings._client, (), ())
+    assert readings.call_count == 2

@@ -1,7 +1,9 @@
 """The backup of the data that a restore replaces."""
 
+import errno
 import json
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -112,3 +114,13 @@ def test_a_new_machine_does_not_warn_of_data_that_it_never_had(member, back_up, 
     (Instance.load(member.machine.paths).real / "member/snap/db").unlink()
     assert back_up() == []
     assert capsys.readouterr().out == "etcd-1: has no data to back up\n"
+
+
+def test_the_members_file_is_not_blamed_for_a_full_disk(member, back_up, monkeypatch, capsys):
+    full = OSError(errno.ENOSPC, "No space left on device")
+    monkeypatch.setattr(last_backup.database_file, "copy_as_snapshot", Mock(side_effect=full))
+    member.serves = False
+    assert back_up() == []
+    warning = capsys.readouterr().out
+    assert "Free space" in warning
+    assert "snap/db" not in warning

@@ -226,6 +226,12 @@ def test_a_backup_keeps_an_interim_user_only_for_an_open_rotation(node, etcd, mo
     assert calls == [("auth/user/delete", {"name": "pg+interim-1"})] * (held != "pg")
 
 
+def test_data_whose_users_cannot_be_read_is_not_restored(node, monkeypatch):
+    damaged = Mock(side_effect=database_file.Damaged("it is damaged at byte 8"))
+    monkeypatch.setattr(prepare.logins, "former_interim_users", damaged)
+    node.refuses(FROM_FILE, "cannot be restored: it is damaged at byte 8", SECRETS)
+
+
 def test_a_surplus_role_is_revoked_and_a_removed_user_is_left_to_the_switch(node, monkeypatch):
     monkeypatch.setattr(prepare.logins.accounts, "users", lambda _: {"app": ("root",), "old": ()})
     monkeypatch.setattr(prepare.root, "open_session", session := MagicMock())

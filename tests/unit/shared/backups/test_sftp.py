@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from etcd_component.shared.backups.stores import AlreadyThere, StoreError
+from etcd_component.shared.backups.stores import AlreadyThere, LocalError, StoreError
 from etcd_component.shared.backups.stores.sftp import SftpStore
 from etcd_component.shared.machine import paths
 
@@ -73,6 +73,15 @@ def test_a_missing_file_gives_no_copy_and_counts_as_deleted(store, tmp_path):
         store.get("one", tmp_path / "copy")
     assert not (tmp_path / "copy").exists()
     store.remove("one")
+
+
+def test_the_server_is_not_blamed_if_a_copy_cannot_be_written_here(store, tmp_path):
+    store.put("one", tmp_path / "source")
+    (tmp_path / "bin/cp").unlink()
+    (tmp_path / "bin/cp").write_text('#!/bin/sh\necho "write $2: No space left on device"; exit 1')
+    (tmp_path / "bin/cp").chmod(0o755)
+    with pytest.raises(LocalError, match="`sftp` has failed because of this machine: No space"):
+        store.get("one", tmp_path / "copy")
 
 
 def test_an_upload_that_is_under_way_is_not_deleted(store, tmp_path):
