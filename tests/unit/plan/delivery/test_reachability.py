@@ -11,10 +11,12 @@ from etcd_component.observe.clients import reconnects, scopes, voters
 from etcd_component.observe.clients import stored_logins as observer
 from etcd_component.plan import recovery
 from etcd_component.plan.checks import CheckStage, run_stages
-from etcd_component.plan.delivery import reachability_problems
-from etcd_component.plan.delivery.reachability import find_guarded_removal
+from etcd_component.plan.delivery import reachability_problems, stored_logins
+from etcd_component.plan.delivery.reachability import find_guarded_removal, find_interruptions
+from etcd_component.plan.delivery.reachability_types import Interruption
 from etcd_component.plan.delivery.tokens import stopping_voters
 from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import departures
 from etcd_component.plan.types import UnfinishedDestroy
 from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation
@@ -37,6 +39,7 @@ from tests.unit.resources.delivery.logins import (
     adopting,
     edit,
     half_done,
+    learner_state,
     model,
     state,
     with_plan,
@@ -384,10 +387,26 @@ def test_only_a_plain_removal_beside_a_patroni_with_hosts_is_guarded():
     removal = of_members(1, 2)
     assert is_guarded(removal)
     assert not is_guarded(edit(last={"lost": True}))
+    assert not is_guarded(EDITS["change of the endpoint"][0]())
     assert not is_guarded(of_members(1, 2, clients=(replace(CLIENT, delivery=None),)))
     assert not is_guarded(with_plan(removal, restore=restore(survivor="etcd-1")))
     assert not is_guarded(with_plan(removal, unfinished_destroy=UnfinishedDestroy((), ())))
     assert not is_guarded(in_run(removal, is_update=False))
+
+
+def with_wrong_login(world):
+    """Let etcd reject the primary's login, in files that no update may correct."""
+    serve = world._serve
+
+    def reject(address, request):
+        report = serve(address, request)
+        if address != PRIMARY:
+            return report
+        logins = (StoredLogin(each.member, False, "wrong", True) for each in report.stored_logins)
+        programs = (replace(each, is_foreign=True) for each in report.programs)
+        return replace(report, stored_logins=(*logins,), programs=(*programs,))
+
+    world._serve = reject
 
 
 @pytest.mark.parametrize("changes", [{"revoked": ("1f",)}, {"users": (User("app", ()),)}])
@@ -400,3 +419,73 @@ def test_a_patroni_that_could_open_no_new_connection_keeps_its_old_ones(world, c
     world.closed[PRIMARY] = {1, 2, 3}
     assert f"{ENDPOINTS[3]} for {PRIMARY} in each firewall" in objection()
     assert not objection(accept_demotion=("main",))
+    with_wrong_login(world)
+    assert "could cut Patroni off" not in objection()  # The check of the login names the fault.
+
+
+def interruptions(stack, **run):
+    stack = observe(stack, **run)
+    (plan,) = stack.clusters
+    return [step for step, _ in find_interruptions(stack, plan, recovery.classify(stack, plan))]
+
+
+@pytest.mark.usefixtures("world")
+@each_edit
+def test_each_voter_is_interrupted_in_one_way(name):
+    make, run = EDITS[name]
+    assert [each.noun for each in interruptions(make(), **run) if "etcd-3" in each.voters] == [name]
+
+
+def test_the_removal_of_a_voter_that_is_down_interrupts_nothing(world):
+    world.down = {"etcd-3"}
+    assert interruptions(of_members(1, 2)) == []
+
+
+@pytest.mark.usefixtures("world")
+def test_a_moved_or_promoted_voter_arrives_before_a_removal():
+    moved = model(last={"node": node("10.10.10.99")})
+    for before, after in ((state(), moved), (learner_state(), model())):
+        stack = stack_plan_of(before, replace(after, instances=after.instances[1:]))
+        stack = with_third_plan(stack, was_hidden=False)
+        plan = stack.clusters[0]
+        stack = with_plan(stack, departures=tuple(departures.find_all(plan)))
+        assert interruptions(stack)[-1] == Interruption(
+            "removal", ("etcd-1",), arriving=("etcd-3",)
+        )
+
+
+def test_an_update_warns_at_once_of_all_but_a_removal(world):
+    world.start_behind_proxy()
+    assert review(EDITS["change of the endpoint"][0](), is_preview=False) == [Code(UNCHECKED)]
+    assert not review(of_members(1, 2), is_preview=False)
+
+
+def test_a_wrong_login_does_not_hide_a_firewall(world):
+    with_wrong_login(world)
+    assert judged("removal") == refusal_of("removal")
+
+
+def test_an_objection_names_only_the_servers_of_its_scope(world, monkeypatch):
+    stack = observe(of_members(1, 2))
+    (plan,) = stack.clusters
+    steps = recovery.classify(stack, plan)
+    ((step, seen),) = find_interruptions(stack, plan, steps)
+    own = next(each for each in seen.reaches if each.address == PRIMARY)
+    other = replace(own, scope=replace(own.scope, prefix="/pg/other/"), address="elsewhere")
+    both = [(step, replace(seen, reaches=[own, other]))]
+    monkeypatch.setattr(reachability_problems.reachability, "find_interruptions", lambda *_: both)
+    found = reachability_problems.objections(stack, plan, steps)
+    assert ["elsewhere" in each.text for each in found] == [False, True]
+
+
+def test_a_wrong_login_is_objected_to_unless_the_update_only_restores_the_stacks_own(world):
+    with_wrong_login(world)
+    stack = observe(edit(**RESTART))
+
+    def objections(**steps):
+        return [
+            *stored_logins.objections(stack, *stack.clusters, recovery.ClassifiedSteps(**steps))
+        ]
+
+    assert objections(is_cure=True)
+    assert not objections(restores_login=True)

@@ -7,6 +7,7 @@ import pytest
 
 from etcd_component.plan.delivery import reachability, reachability_problems
 from etcd_component.plan.delivery.reachability_types import (
+    Interruption,
     Obstacle,
     Reach,
     Reachability,
@@ -15,6 +16,7 @@ from etcd_component.plan.delivery.reachability_types import (
 )
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.types import Departure, DepartureKind
+from etcd_component.plan.types import MemberAction
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import (
     ClientProgram,
@@ -23,9 +25,11 @@ from etcd_component.shared.protocol.delivery import (
     ProbeFailure,
 )
 from etcd_component.shared.protocol.endpoint import Endpoint
+from etcd_component.state.last_update import parse
 from tests.unit.helpers.clients.firewalls import ENDPOINTS, TIMEOUT
 from tests.unit.helpers.clients.simulated_servers import PREFIX, PRIMARY, REPLICA
 from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.state.half_done import EMPTY
 from tests.unit.resources.delivery.logins import edit, learner_state, model, state
 
 VOTERS = {f"etcd-{seq}": ENDPOINTS[seq] for seq in (1, 2, 3)}
@@ -59,6 +63,10 @@ def reach(reached, failed=(), unlisted=()):
     names, unlisted = (tuple(f"etcd-{seq}" for seq in each) for each in (reached, unlisted))
     failures = {f"etcd-{seq}": failure(seq) for seq in failed}
     return Reach(SCOPE, True, PRIMARY, names, failures, unlisted, bool(unlisted))
+
+
+def unchecked(obstacle):
+    return Unchecked(SCOPE, LEADER.name, obstacle, PRIMARY)
 
 
 def judge(reports, scope=SCOPE, **others):
@@ -183,6 +191,7 @@ def test_a_voter_that_is_down_is_neither_reached_nor_missed():
     [
         pytest.param(reach([2, 3], [1]), VOTERS, True, id="only the young voter stays"),
         pytest.param(reach([2, 3], [1], [4]), VOTERS, False, id="it would never learn"),
+        pytest.param(reach([3], [1, 2]), VOTERS, False, id="it reaches none that stays"),
         pytest.param(reach([2, 3]), VOTERS, False, id="no firewall"),
         pytest.param(reach([2], [1, 3]), VOTERS, False, id="it does not use the one that goes"),
         pytest.param(reach([2, 3], [1]), ["etcd-1", "etcd-2"], False, id="that one is down"),
@@ -213,3 +222,47 @@ def test_only_the_server_that_misses_the_new_voter_gets_a_warning():
 def test_the_advice_depends_on_how_far_the_connection_got(failures, are_proxies, begins):
     advice = reachability_problems.advise_on_failures(PRIMARY, failures, are_proxies=are_proxies)
     assert str(advice).startswith(begins)
+
+
+def test_a_learner_that_is_adopted_is_not_probed():
+    (plan,) = stack_plan_of(parse(EMPTY), model(last={"learner": True})).clusters
+    adopted = {name: replace(e, action=MemberAction.ADOPT) for name, e in plan.members.items()}
+    assert [*reachability.endpoints_before(replace(plan, members=adopted))] == ["etcd-1", "etcd-2"]
+
+
+def test_no_new_voter_is_awaited_for_a_patroni_that_was_not_checked():
+    step = Interruption("removal", ("etcd-3",), arriving=("etcd-4",))
+    assert reachability.is_decided_later(step, reach([3], [1, 2]))
+    assert not reachability.is_decided_later(step, unchecked(Obstacle.SERVER_FAILS))
+
+
+def test_an_accepted_demotion_excludes_the_unchecked_patronis_too():
+    seen = Reachability([reach([1])], [unchecked(Obstacle.REAL_PROXY)])
+    assert (seen.excluding([]), seen.excluding([PREFIX])) == (seen, Reachability([], []))
+
+
+@pytest.mark.parametrize(
+    ("obstacle", "voters", "warnings"),
+    [
+        (Obstacle.REAL_PROXY, ("etcd-3",), 1),
+        (Obstacle.REAL_PROXY, (), 0),
+        (Obstacle.SERVER_FAILS, ("etcd-3",), 0),
+    ],
+)
+def test_only_what_no_check_can_see_is_warned_of_if_a_serving_voter_goes(
+    obstacle, voters, warnings
+):
+    step, seen = Interruption("removal", voters), Reachability([], [unchecked(obstacle)])
+    assert len([*reachability_problems.warn_of_unseen(*edit().clusters, step, seen)]) == warnings
+
+
+@pytest.mark.parametrize(
+    ("patroni", "begins"),
+    [
+        (reach([1], [2]), "open "),
+        (reach([1], unlisted=[2]), "delete any `use_proxies`"),
+        (unchecked(Obstacle.SERVER_FAILS), "follow what "),
+    ],
+)
+def test_the_advice_depends_on_why_patroni_is_endangered(patroni, begins):
+    assert str(reachability_problems.advise_all([patroni])).startswith(begins)
