@@ -147,6 +147,8 @@ class DesiredCluster:
     """The operations that are in progress according to the state."""
     shares_stack: bool = False
     """Whether the stack has other clusters."""
+    blocks_destroy: bool = False
+    """Whether a destroy is refused until an update has set `etcd_safeguard: false`."""
     serves_pigsty: bool = False
     """Whether the cluster was adopted from Pigsty, or provides the files that Pigsty expects."""
     zones: Zones = field(default_factory=Zones)
@@ -195,7 +197,13 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
         )
     is_shared = len(clusters) > 1
     return tuple(
-        replace(each, terms=record.terms, shares_stack=is_shared, remains=find_remains(record))
+        replace(
+            each,
+            terms=record.terms,
+            shares_stack=is_shared,
+            blocks_destroy=record.blocks_destroy,
+            remains=find_remains(record),
+        )
         for each, record in zip(clusters, previous.clusters.values(), strict=True)
     )
 

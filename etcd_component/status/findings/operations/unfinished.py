@@ -221,7 +221,10 @@ def _hand_back_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Status
     later = [member.name for member in declared if not member.is_adopted]
     remove = Manual(Action.UNDO_EDIT, f"remove {join_words(later)}, which no former unit can run")
     first = Remedy("{remove}, with {up}; then ", remove=remove, up=UP) if later else ""
-    cures: list[str] = [Remedy("{cure}; then ", cure=_former_tool_step(name)) for name in down]
+    before: list[str] = [Remedy("{cure}; then ", cure=_former_tool_step(name)) for name in down]
+    if cluster.blocks_destroy:
+        allow = Edit("etcd_safeguard", False)
+        before.append(Remedy("set {allow}, and run {up}; then ", allow=allow, up=UP))
     hand_back = f"etcd-node hand-back --cluster {cluster.name}"
     commands = {
         f"on{index}": Command(f"{hand_back} --name {name} --yes", name)
@@ -230,7 +233,7 @@ def _hand_back_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Status
     on_nodes = "run `etcd-node hand-back` on {members}, in turn; then " if left else ""
     finish = Remedy(
         "to finish it, {first}" + on_nodes + "{removal}",
-        first=join("", [*cures, first]),
+        first=join("", [*before, first]),
         members=join_words(left),
         **commands,
         removal=erased_members.advise_removal(shares_stack=cluster.shares_stack),

@@ -220,6 +220,12 @@ def test_a_member_that_was_handed_back_is_not_taken_for_a_reinstalled_one(well):
     assert finding.steps == (*on_nodes, DESTROY)
     assert findings(replace(well, facts=bare)) == [("reinstalled", "etcd-1", "repair")]
 
+    (finding,) = analyze(
+        replace(adopted, cluster=replace(adopted.cluster, blocks_destroy=True))
+    ).findings
+    assert finding.steps == (Edit("etcd_safeguard", False), UP, *on_nodes, DESTROY)
+    assert "to finish it, set etcd_safeguard: false, and run" in finding.message
+
     emptied = off(adopted, 2)
     emptied = replace(emptied, facts={**bare, "etcd-2": Facts("", "", "none", data="none")})
     first, *others = analyze(emptied).findings
