@@ -127,7 +127,11 @@ def roll_out(
     version = ("--version", steps.cluster.settings.version)
     create = steps.command("rollout", version, *steps.move, more=fingerprint)
     desired = _desired_state(steps, create)
-    outputs = {"client_url": model.client_url, "peer_url": model.peer_url, "desired": desired}
+    outputs: dict[str, Any] = {
+        "client_url": model.client_url,
+        "peer_url": model.peer_url,
+        "desired": desired,
+    }
     if ports := steps.member.former_peer_ports:
         outputs["former_peer_ports"] = list(ports)
     if model.node.resource_ids:
