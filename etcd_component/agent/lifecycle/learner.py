@@ -99,14 +99,14 @@ class LearnerWatcher:
         self._wake_at = min(self._wake_at, now + patience)
 
     def _report(self, session: Session) -> None:
+        here = sum(map(files.size_of, files.walk(self._instance.data / "member" / "snap")))
         try:
             size = session.status().size
+            # etcd allocates its file in advance, so the file may be larger than the data.
+            amount = f"{min(here, size) // MIB} of {size // MIB}"
         except ApiError:
-            size = 0
-        here = sum(map(files.size_of, files.walk(self._instance.data / "member" / "snap")))
-        progress(
-            f"{self._instance.name}: has {here // MIB} of {size // MIB} MiB of the cluster's data"
-        )
+            amount = f"{here // MIB}"
+        progress(f"{self._instance.name}: has {amount} MiB of the cluster's data")
 
 
 def must_be_promoted(run: Run[JoinOptions], instance: Instance, client: EtcdClient) -> bool:

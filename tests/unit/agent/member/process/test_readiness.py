@@ -423,6 +423,9 @@ def test_learner_reports_snapshot_progress_and_is_restarted_once(
     assert watcher.check(3.0)
     watcher.check(5.9)
     assert capsys.readouterr().out == "etcd-1: has 2 of 5 MiB of the cluster's data ...\n"
+    (instance.data / "member" / "snap" / "db").write_bytes(bytes(16 << 20))
+    watcher.check(6.0)
+    assert "has 5 of 5 MiB" in capsys.readouterr().out
     (instance.data / "member" / "snap" / "1.snap").touch()
     watcher.check(5.9)
     assert restarted == []
