@@ -120,14 +120,19 @@ def find_keys(file: Path, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
     """Return the keys that contain a match and exist at the last revision, with their values.
 
     Whole pages are searched first, so the pattern must have no anchors. The member may be running.
-    If it commits a transaction meanwhile, the search may miss keys, so it is repeated until two
-    searches find the same ones. Raises Damaged, OSError.
+    If it commits a transaction meanwhile, the search may miss keys or meet a rewritten page, so it
+    is repeated until two searches find the same keys. Raises Damaged, OSError.
     """
     former = None
     for _ in range(_COPY_ATTEMPTS):
         before = read(file).transaction
-        with file.open("rb") as stream:
-            found = _Reader(stream).keys(wanted)
+        try:
+            with file.open("rb") as stream:
+                found = _Reader(stream).keys(wanted)
+        except Damaged:
+            if read(file).transaction == before:
+                raise
+            continue
         if read(file).transaction == before or found.keys() == former:
             return found
         former = found.keys()

@@ -4,6 +4,7 @@ import itertools
 import re
 import struct
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -64,6 +65,12 @@ def test_keys_are_searched_until_two_searches_agree(busy, monkeypatch):
     searches = iter([{b"a": b"1"}, {b"a": b"2", b"b": b"2"}, {b"a": b"3", b"b": b"3"}])
     monkeypatch.setattr(database_file._Reader, "keys", lambda *_: next(searches))
     assert database_file.find_keys(busy, re.compile(b".")) == {b"a": b"3", b"b": b"3"}
+
+
+def test_a_search_that_met_a_rewritten_page_is_repeated(busy, monkeypatch):
+    searches = Mock(side_effect=[Damaged("it is damaged"), {b"a": b"1"}, {b"a": b"2"}])
+    monkeypatch.setattr(database_file._Reader, "keys", searches)
+    assert database_file.find_keys(busy, re.compile(b".")) == {b"a": b"2"}
 
 
 def test_keys_that_differ_in_each_search_are_not_returned(busy, monkeypatch):
