@@ -8,6 +8,7 @@ from pathlib import Path
 
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Instance, Monitor
+from etcd_component.plan.observations import NO_DATA
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.shared.machine import monitor_paths
 from etcd_component.shared.machine.owner_file import OWNER_FILE
@@ -19,12 +20,13 @@ from etcd_component.state.records.stack import StackRecord
 def script(instance: Instance) -> str:
     """Return a shell script that prints which cluster, member and stack own the data directory.
 
-    The script prints nothing unless the directory has a WAL.
+    Without a WAL, the directory cannot run a member, and the script prints `NO_DATA`.
     """
     data = shlex.quote(instance.data_dir)
     return (
         f"if [ -d {data}/member/wal ]; then"
-        f" grep -sE '^(cluster|name|owner|left)=' {data}/{OWNER_FILE} || :; fi\n"
+        f" grep -sE '^(cluster|name|owner|left)=' {data}/{OWNER_FILE} || :;"
+        f" else echo {NO_DATA}; fi\n"
     )
 
 

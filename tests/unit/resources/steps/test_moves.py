@@ -1,12 +1,13 @@
 """Members whose machines get new addresses: refusals, words and resources."""
 
 import re
+import subprocess
 from dataclasses import replace
 
 import pytest
 
 from etcd_component.model import Monitor
-from etcd_component.observe.nodes import machines
+from etcd_component.observe.nodes import machines, moves
 from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.observations import NO_DATA
 from etcd_component.preview.changes import instances
@@ -189,6 +190,14 @@ def test_the_data_must_be_at_the_new_address(before, output, problem, error):
     found = run_stages(having_seen(plan, machines={asked: answer}), CheckStage.MACHINES)
     errors = "".join(map(str, found.refusals))
     assert error in errors if error else not errors
+
+
+def test_a_data_directory_without_a_wal_has_no_data_to_move(tmp_path):
+    (tmp_path / "member/snap").mkdir(parents=True)
+    script = moves.script(replace(moved().instances[0], data_dir=str(tmp_path)))
+    assert subprocess.check_output(["sh"], input=script, text=True) == f"{NO_DATA}\n"
+    (tmp_path / "member/wal").mkdir()
+    assert subprocess.check_output(["sh"], input=script, text=True) == ""
 
 
 def test_a_monitor_on_the_same_machine_is_renamed():
