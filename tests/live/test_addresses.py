@@ -125,6 +125,22 @@ def test_a_member_joins_before_a_new_peer_port_is_in_use(network, project, conne
     assert stack.up().changed == {}
 
 
+@pytest.mark.feature("addresses", "half-done")
+def test_the_only_member_is_replaced_while_a_new_peer_port_is_half_done(network, project, connect):
+    stack = project.stack(inventory(network, 1))
+    stack.up()
+    connect(stack)("put", "kept", "yes")
+    stack.edit(etcd_peer_port=2480)
+    stack.pulumi("up", "--yes", "--skip-preview", "--target", "**-config")
+    assert shell(network, 10, "grep -c :2480 /etc/etcd/etcd/etcd.yaml") == "2"
+
+    write(stack, network, 11, etcd_1={"etcd_seq": 2})
+    stack.up()
+    assert list(connect(stack).members()) == ["etcd-2"]
+    assert connect(stack)("get", "kept", "--print-value-only") == "yes"
+    assert stack.up().changed == {}
+
+
 def test_members_behind_nat_and_on_a_secondary_address(network, project, connect: Connect):
     public, private, primary = (address(network, number) for number in (NAT, 10, 11))
     # The node itself cannot reach its public address.

@@ -1,7 +1,6 @@
 """The plan of which members join, restart, rejoin, move and leave."""
 
 from collections.abc import Collection, Mapping
-from dataclasses import replace
 from types import MappingProxyType
 
 from etcd_component import render
@@ -41,16 +40,16 @@ def build_plan(
     declared = {instance.name for instance in cluster.instances}
     # Count the leaving members as peers too. They leave only after all joins, and may be the only
     # running members if one edit replaces the whole cluster.
-    former = [f"{name}={url}" for name, url in previous.peer_urls.items() if name not in declared]
+    leaving = {name: url for name, url in previous.peer_urls.items() if name not in declared}
+    urls = {each.name: each.peer_url for each in cluster.present} | leaving
     # Joins come before the rolling restart, so the members may still listen at former ports.
     ports = {
-        each.name: moves.former_peer_ports(previous.instance(each.name), each)
-        for each in cluster.instances
+        name: moves.former_peer_ports(previous.instance(name), url) for name, url in urls.items()
     }
-    former += [
-        f"{each.name}={replace(each, peer_port=port).peer_url}"
-        for each in cluster.instances
-        for port in ports[each.name]
+    former = [f"{name}={url}" for name, url in leaving.items()] + [
+        f"{name}={url.rpartition(':')[0]}:{port}"
+        for name, url in urls.items()
+        for port in ports[name]
     ]
 
     def member(instance: Instance) -> MemberPlan:
@@ -70,7 +69,7 @@ def build_plan(
             node=nodes.build_plan(previous, cluster, instance, restore, destroy),
             files=files,
             peers=",".join(filter(None, [cluster.peers_of(instance), *former])),
-            former_peer_ports=ports[instance.name],
+            former_peer_ports=ports.get(instance.name, ()),
             resumes_bootstrap=applied.bootstrapping and nodes.is_correctable(previous, instance),
             is_promoted=is_promoted,
             changes_only_url_form=changes_only_url_form,

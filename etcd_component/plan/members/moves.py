@@ -95,16 +95,17 @@ def _changes_listed_url(applied: InstanceRecord, instance: Instance) -> bool:
     return applied.move.count == applied.move.announced
 
 
-def former_peer_ports(applied: InstanceRecord, instance: Instance) -> tuple[int, ...]:
-    """Return the ports, other than the declared one, at which a member may listen for peers.
+def former_peer_ports(applied: InstanceRecord, peer_url: str) -> tuple[int, ...]:
+    """Return the ports, other than that of `peer_url`, at which a member may listen for peers.
 
     A member keeps its port until its rollout, which several updates in a row may fail to reach.
     """
-    if not applied.is_present or instance.lost:
+    if not applied.is_present:
         return ()
     earlier = () if applied.is_rolled_out else applied.former_peer_ports
-    ports = {*earlier, urlsplit(applied.declared_peer_url).port}
-    return tuple(sorted(port for port in ports if port and port != instance.peer_port))
+    recorded = (urlsplit(url).port for url in (applied.declared_peer_url, applied.peer_url))
+    ports = {*earlier, *recorded} - {urlsplit(peer_url).port}
+    return tuple(sorted(filter(None, ports)))
 
 
 def changes_peer_port(previous: ClusterRecord, cluster: Cluster) -> bool:

@@ -110,7 +110,7 @@ def test_some_edits_need_an_update_of_their_own(before, model, error):
 
 
 def peers_of_join(model, previous):
-    script = recorded(model, before=previous).command("etcd-4-member").script
+    script = recorded(model, before=previous).command(f"{model.instances[-1].name}-member").script
     return re.search(r"--peers (\S+)", script)[1].split(",")
 
 
@@ -131,6 +131,17 @@ def test_a_former_peer_port_is_remembered_through_several_failed_updates():
         state = begun(state, exported(with_all(cluster(3), peer_port=port), state))
     peers = peers_of_join(cluster(4), parse(state))
     assert {each.rpartition(":")[2] for each in peers} == {"2380", "2480", "2580"}
+
+
+@pytest.mark.parametrize("port", [2380, 2480])
+def test_a_join_looks_for_a_leaving_member_at_its_former_peer_port(port):
+    created = exported(cluster(1))
+    changed = exported(with_all(cluster(1), peer_port=2480), created)
+    installed = dict(interrupted(created, changed))["after etcd-1-config"]
+    both = with_all(cluster(2), peer_port=port)
+    for previous in (parse(begun(created, changed)), installed):
+        peers = peers_of_join(replace(both, instances=both.instances[1:]), previous)
+        assert peers == [f"etcd-1=https://{OLD}:2480", f"etcd-1=https://{OLD}:2380"]
 
 
 def test_a_member_moves_while_a_peer_port_that_reached_no_node_is_reverted():
