@@ -147,7 +147,7 @@ def test_uninstall_removes_only_one_of_two_clusters_on_a_node(
 def test_uninstall_can_be_repeated(cluster: Cluster) -> None:
     single = cluster(1)
     single.send_program(1)
-    assert "etcd was removed from this machine" in single.uninstall(1, *ALL).stdout
+    assert "has no instance of cluster etcd" in single.uninstall(1, *ALL).stdout
     single.send_program(1)
     single.uninstall(1, *ALL)
 

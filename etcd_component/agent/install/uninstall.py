@@ -198,7 +198,11 @@ def _uninstall(run: Run, removal: _Removal) -> None:
     locking.forget_if_free(run.program.directory, locking.BACKUP.format(cluster=paths.cluster))
     locking.forget(run.program.directory, paths.cluster, "machine")
     kept = "".join([*removal.kept, own_files.describe_kept_files(_emptied_directories(removal))])
-    say(f"{removal.name or paths.cluster} was removed from this machine.{kept}")
+    if removal.name:
+        say(f"{removal.name} was removed from this machine.{kept}")
+    else:
+        # The former tool may run etcd here, after a hand-back.
+        say(f"etcd-node has no instance of cluster {paths.cluster} on this machine.{kept}")
 
 
 def _stop_for_good(run: Run, removal: _Removal) -> None:

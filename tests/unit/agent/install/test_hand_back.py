@@ -48,6 +48,16 @@ def test_destroy_does_not_hand_back_after_the_adoption_has_finished(adopted):
     adopted.changes_nothing("guard --remove")
 
 
+def test_destroy_does_not_say_that_a_handed_back_etcd_was_removed(adopted, etcd, capsys):
+    adopted.run(HAND_BACK)
+    capsys.readouterr()
+    adopted.run("uninstall --owner ours --remove-data")
+    output = capsys.readouterr().out
+    assert "etcd-node has no instance of cluster etcd on this machine." in output
+    assert "was removed" not in output
+    assert etcd.running == {FORMER}
+
+
 def test_member_that_has_not_switched_is_not_restarted(adopted, etcd):
     markers.note_adoption(adopted.paths, etcd.state.adoption.with_stage(CLAIMED))
     etcd.running = {FORMER}
