@@ -11,7 +11,7 @@ from dev.lab import Lab
 from dev.nodes import foreign
 from tests.live import checks
 from tests.live.conftest import inventory
-from tests.live.runs import assert_destroy_is_refused, assert_refused
+from tests.live.runs import assert_destroy_is_refused, assert_refused, words
 
 pytestmark = [pytest.mark.feature("hand-back"), pytest.mark.slow]
 
@@ -58,4 +58,31 @@ def test_pigsty_gets_back_a_cluster_that_it_can_use(nodes: Lab, project: Project
     assert destroy.status == 0, destroy.text
     assert "were handed back, and are removed from the state only" in destroy.text
     assert "is deleted" not in destroy.text
+    assert "was removed from this machine" not in destroy.text
+    assert former.member_ids() == member_ids
+
+
+def test_status_leads_out_of_a_protected_hand_back_during_a_restart(nodes, project):
+    former = foreign.pigsty(nodes)
+    stack = project.stack(inventory(nodes, 3, etcd_adopt=former.cluster_id))
+    stack.set_secret("etcd_ca_cert", former.ca_cert)
+    stack.set_secret("etcd_ca_key", former.ca_key)
+    stack.up()
+    stack.edit(etcd_safeguard=True)
+    stack.up()
+    member_ids = former.member_ids()
+    stack.edit(etcd_quota="9GiB")
+    stack.kill_up_when(" etcd-1-rollout updated ")
+    former.shell(1, "etcd-node hand-back --cluster etcd --name etcd-1 --yes")
+
+    stack.edit(etcd_safeguard=False)
+    # The first update ends the members' protection, and the second that of the cluster.
+    for _ in range(2):
+        assert "no longer asks for it, even if it fails at etcd-1" in words(stack.status())
+        assert_refused(stack.attempt("up", "--yes"), "the step for etcd-1 failed")
+    assert "etcd_safeguard" not in stack.status().text
+
+    for seq in (2, 3):
+        former.shell(seq, f"etcd-node hand-back --cluster etcd --name etcd-{seq} --yes")
+    stack.action("destroy", "--yes")
     assert former.member_ids() == member_ids

@@ -209,6 +209,15 @@ def test_an_update_that_has_failed_at_a_handed_back_member_is_not_repeated(well,
     assert ([step.instance for step in steps], steps[-1]) == (["etcd-2", "etcd-3", ""], DESTROY)
 
 
+def test_the_update_that_lifts_the_safeguard_may_fail_at_a_handed_back_member(well):
+    seen = during(well, Operation.RESTART, 1, 2, 3, is_adopted=True)
+    facts = {**seen.facts, "etcd-1": Facts("", "", "none", data="whole")}
+    seen = replace(seen, cluster=replace(seen.cluster, blocks_destroy=True), facts=facts)
+    finding = analyze(seen).findings[0]
+    assert finding.steps[:2] == (Edit("etcd_safeguard", False), UP)
+    assert "until the status no longer asks for it, even if it fails at etcd-1" in finding.message
+
+
 def test_a_member_that_was_handed_back_is_not_taken_for_a_reinstalled_one(well):
     members = tuple(replace(member, is_adopted=True) for member in well.cluster.members)
     bare = {**well.facts, "etcd-1": Facts("", "", "none", data="whole")}
