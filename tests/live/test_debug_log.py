@@ -14,6 +14,7 @@ from dev.nodes.inspection import FIRST, shell
 from dev.nodes.sudo_passwords import require_password
 from etcd_component.shared.backups.backup_names import NAME
 from tests.live.person import person
+from tests.live.runs import assert_refused
 from tests.live.sudo_site import CORE, PASSWORD, stack_of
 from tests.live.sudo_user import program, typed
 
@@ -84,8 +85,8 @@ def test_the_log_of_a_clusters_life_has_no_secret(  # noqa: PLR0915 - one story
     del settings["config"]["etcd:inventory"]
     settings["config"]["etcd:inventoryFile"] = str(proposal)
     stack.file.write_text(yaml.safe_dump(settings))
-    assert stack.attempt("preview", "-v", secret=True).status
-    new_lines("continuing after ScannerError")
+    assert_refused(stack.attempt("preview", "-v", secret=True), "it is not valid YAML")
+    new_lines("pulumi preview .*: exit status 1")
     stack.file.write_text(f'{intact}\npassword: "{PLANTED}\n')
     assert stack.attempt("preflight", "-v", secret=True).status
     new_lines("pulumi .*: exit status [1-9]")
