@@ -77,12 +77,15 @@ def recover(story, etcdctl, primary, replica):
     print(story.up(etcd_clients=clients, etcd_accept_demotion=[]))
     assert f"the key {KEY} was not seen" in story.output
     assert process(lab, replica, "vip-manager") == manager
-    assert has_address() == [False, False]
+    # The primary's vip-manager has lost its watch with its login, and so has missed the expiry.
+    assert has_address() == [True, False]
+    locked_out = process(lab, primary, "vip-manager")
 
     # One update reloads Patroni, waits until that has taken the key, and restarts vip-manager.
     shell(lab, primary, "systemctl start ssh")
     print(story.up())
     assert process(lab, replica, "vip-manager") != manager, pair.journals()
+    assert process(lab, primary, "vip-manager") != locked_out, pair.journals()
     pair.eventually("address on the primary", lambda: has_address() == [True, False])
     pair.assert_replicating(f"node{primary}")
     assert "Success" in pair.patronictl("resume", "--wait")
