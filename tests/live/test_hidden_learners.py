@@ -74,7 +74,7 @@ def test_patroni_keeps_its_primary_beside_a_declared_learner(project, pair, conn
     with same_primary(pair):
         write_hosts(stack, nodes, WITH_LEARNER, **variables)
         stack.up()
-        assert roles(client) == [VOTER, VOTER, VOTER, HIDDEN]
+        assert roles(client) == [VOTER, VOTER, VOTER, learner_of(DEFAULT)]
         assert "unixs" not in str(stack.state().outputs)
         assert_status_is_healthy(stack)
         url = f"https://{nodes.address(3)}:2379"
