@@ -32,7 +32,8 @@ def words(outcome):
 
 
 def test_the_closing_words_tell_a_kept_primary_from_one_that_was_cut_off(project, pair, tmp_path):
-    stack = start_cluster_and_pair(project, pair, tmp_path, **SHORT_TIMES)
+    # The leader's key must outlive its user by the deletions and by the wait for a renewal.
+    stack = start_cluster_and_pair(project, pair, tmp_path, **(SHORT_TIMES | {"ttl": 60}))
     with ExitStack() as closed_ports:
         for position, how in enumerate((DROP, PROHIBIT, REJECT)):
             closed_ports.enter_context(no_forwarding(pair.lab, FIRST + position, how))
