@@ -13,6 +13,7 @@ from tests.live.conftest import inventory
 from tests.live.patroni_operator import UNTOUCHED
 from tests.live.patroni_pair import CLIENTS, install_client_files, pair, same_primary
 from tests.live.runs import words
+from tests.live.space import fill
 
 __all__ = ["pair"]
 
@@ -63,8 +64,9 @@ def test_the_first_member_is_removed_right_after_a_growth(pair, nodes, project, 
 
 
 def test_each_way_to_take_the_known_member_away_waits_except_a_cure(nodes, project, connect):
-    stack = project.running(inventory(nodes, 1))
-    with live_scopes(connect(stack).access(), 1):
+    stack = project.running(inventory(nodes, 1, etcd_quota="16MiB"))
+    client = connect(stack)
+    with live_scopes(client.access(), 1):
         declare(stack, nodes, 2, 3)
         assert "none of the endpoints stays" in words(stack.up(check=False))
         declare(stack, nodes, 1, 2, 3)
@@ -83,7 +85,9 @@ def test_each_way_to_take_the_known_member_away_waits_except_a_cure(nodes, proje
         interrupt_the_wait(stack, "the restart of etcd-1")
         assert processes(nodes, 3) == before
 
-        stack.edit(etcd_quota="10GiB")
+        stack.edit(etcd_quota="64MiB")
+        assert "the restart of etcd-1 waits" in words(stack.preview())
+        fill(client)
         assert "so the update does not wait" in words(stack.up())
 
 
