@@ -9,6 +9,7 @@ import pytest
 from dev.clients.patroni_layouts import AUTOBASE, PIGSTY
 from dev.nodes import network_faults
 from dev.nodes.inspection import FIRST, shell
+from dev.nodes.machine_faults import full_directory
 from etcd_component.shared.pki import certificates
 from tests.live.patroni_pair import (
     client_with_hosts,
@@ -62,8 +63,9 @@ def test_the_status_compares_each_server_with_the_stack(pair, project, tmp_path)
         update()
         assert_findings(stack, "server-changed", flags=["--fail-on-clients"])
 
+        with full_directory(lab, second, "/etc/patroni"):
+            update(password_generation=2)
         shell(lab, second, "systemctl stop ssh")
-        update(password_generation=2)
         assert_findings(stack, "server-no-answer", "handover-unfinished")
         assert stack.status("--fail-on-clients").status == 1
         assert stack.status("--fail-on-clients", "--no-ssh").status == 1
