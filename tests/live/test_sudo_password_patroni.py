@@ -11,6 +11,7 @@ from tests.live.delivery_story import Story
 from tests.live.hosts import NODES
 from tests.live.patroni_pair import client_with_hosts, pair, same_primary
 from tests.live.person import person
+from tests.live.runs import assert_refused
 from tests.live.sudo_site import CORE, PASSWORD, REFUSED, stack_of
 from tests.live.sudo_user import program
 
@@ -19,7 +20,7 @@ __all__ = ["pair", "person"]
 pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
 
 
-def test_a_new_login_waits_for_the_servers_and_a_rolling_restart_does_not(
+def test_a_new_login_and_a_restart_wait_for_the_right_password(
     nodes, pair, project, person, connect, tmp_path
 ):
     for number in *NODES, *pair.numbers:
@@ -31,20 +32,26 @@ def test_a_new_login_waits_for_the_servers_and_a_rolling_restart_does_not(
     stack.up()
     pair.start_patroni()
     story = Story(stack, pair, connect, tmp_path)
-    former = story.login
+    former, before = story.login, processes(nodes, 3)
+    stack.edit(etcd_snapshot_count=20000, **story.changed(password_generation=2))
 
-    def restart(count, wrong=()):
-        before = processes(nodes, 3)
-        stack.environment |= program(nodes, tmp_path, wrong)
-        said = story.up(etcd_snapshot_count=count, **story.changed(password_generation=2))
-        assert (REFUSED in said, CORE in said) == (bool(wrong), False), said
-        assert "if it is gone" not in said
-        assert {*before}.isdisjoint(processes(nodes, 3))
+    def take_all_attempts():
         return take_attempts(nodes, *NODES), take_attempts(nodes, *pair.numbers)
 
     with same_primary(pair):
-        assert restart(20000, wrong=pair.numbers) == (0, 1)
+        stack.environment |= program(nodes, tmp_path, pair.numbers)
+        refusal = stack.up(check=False)
+        assert_refused(refusal, REFUSED)
+        assert "could not be tried" in refusal.text
+        assert ("if it is gone" in refusal.text, CORE in refusal.text) == (False, False)
+        assert take_all_attempts() == (0, 1)
+        assert processes(nodes, 3) == before
         assert (story.login, story.is_accepted(former)) == (former, True)
-        assert restart(30000) == (0, 0)
+
+        stack.environment |= program(nodes, tmp_path)
+        said = story.up()
+        assert (REFUSED in said, CORE in said) == (False, False), said
+        assert take_all_attempts() == (0, 0)
+        assert {*before}.isdisjoint(processes(nodes, 3))
         story.assert_replaced(former)
     assert [number for number in pair.numbers if CORE in logs(nodes, number)] == []
