@@ -146,6 +146,8 @@ def test_node_refuses_the_former_ca_whatever_the_state_says(nodes, project, clie
 
     stack.pulumi("stack", "import", "--file", states[0])
     stack.edit(**CERT_LOGIN_EDITS[0] | CERT_LOGIN_EDITS[1], etcd_repair=0)
+    assert "its keys cannot be read" in words(stack.up(check=False))
+    stack.edit(etcd_accept_demotion=["/pg/main/"])
     assert "import the newest one" in words(stack.up(check=False))
     shell(nodes, FIRST, "systemctl restart etcd")
     assert_cannot_connect(named, ETCDCTL_USER=None, ETCDCTL_PASSWORD=None)
