@@ -14,6 +14,7 @@ from tests.live.hosts import NAMES, NODES
 from tests.live.patroni_operator import DEMOTES, UNTOUCHED, Operator, advice_in
 from tests.live.patroni_pair import (
     CLIENTS,
+    KEY,
     install_client_files,
     leader_and_replica,
     pair,
@@ -173,7 +174,7 @@ def test_the_advised_times_outlast_a_long_election(operator, pair, connect):
         pair.eventually("election", lambda: not etcdctl.run("put", "/a", "1").returncode)
 
 
-def test_an_accepted_demotion_happens_in_failsafe_mode_too_and_loses_no_row(operator, pair):
+def test_an_accepted_lockout_in_failsafe_mode_loses_no_row(operator, pair, connect):
     operator.follow(f"`{documented.failsafe_command()}`")
     pair.wait_for_contact()
     with same_primary(pair):
@@ -187,7 +188,11 @@ def test_an_accepted_demotion_happens_in_failsafe_mode_too_and_loses_no_row(oper
     with writing_rows(pair):
         operator.follow(operator.refused(cause, **operator.changed(password_generation=2))[-1])
         assert UNTOUCHED not in operator.up()
-        pair.eventually("demotion", lambda: pair.leader is None)
+        # Patroni demotes its primary if its next cycle comes before the update closes its watch.
+        # Without the watch, it takes etcd for unreachable, and the failsafe mode keeps the primary.
+        etcdctl = connect(operator.stack)
+        pair.eventually("expiry of the leader key", lambda: not etcdctl("get", KEY).strip())
+        print("the primary after the lockout:", pair.leader)
         advice = advice_in(operator.output, f", because {cause}")
         operator.follow(re.search("After the update.*?patroni` there", advice)[0])
         pair.eventually("a leader and a replica", lambda: pair.is_replicating)
