@@ -43,14 +43,16 @@ def test_a_new_login_and_a_restart_wait_for_the_right_password(
         refusal = stack.up(check=False)
         assert_refused(refusal, REFUSED)
         assert "could not be tried" in refusal.text
-        assert ("if it is gone" in refusal.text, CORE in refusal.text) == (False, False)
+        assert "if it is gone" not in refusal.text
+        assert CORE not in refusal.text
         assert take_all_attempts() == (0, 1)
         assert processes(nodes, 3) == before
         assert (story.login, story.is_accepted(former)) == (former, True)
 
         stack.environment |= program(nodes, tmp_path)
         said = story.up()
-        assert (REFUSED in said, CORE in said) == (False, False), said
+        assert REFUSED not in said
+        assert CORE not in said
         assert take_all_attempts() == (0, 0)
         assert {*before}.isdisjoint(processes(nodes, 3))
         story.assert_replaced(former)
