@@ -190,3 +190,17 @@ The plan replaces it with a step that names the edit.
 NO_REMEDY = Remedy("")
 REPEAT_LATER = Remedy("{undo}, run {up}, and then repeat it", undo=UNDO, up=UP)
 """The remedy for an edit that must wait until an unfinished update has ended."""
+
+
+def advise_lifting_safeguard(failing_at: str = "") -> Remedy:
+    """Return the steps that allow the destroy at the end of a hand-back.
+
+    `failing_at` names the handed-back members if an operation may be half done. Each update tries
+    to finish that operation, which fails on such a member. It still lifts the default safeguard, or
+    reduces `etcd_safeguard: true` to that default.
+    """
+    repeat = ""
+    if failing_at:
+        repeat = f" until the status no longer asks for it, even if it fails at {failing_at}"
+    allow = Edit("etcd_safeguard", False)
+    return Remedy("set {allow}, and run {up}{repeat}", allow=allow, up=UP, repeat=repeat)

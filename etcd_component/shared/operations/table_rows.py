@@ -11,17 +11,17 @@ from __future__ import annotations
 
 from etcd_component.advice import remedy
 from etcd_component.advice.remedy import UP, Action, Command, Edit, EditKind, Manual, Remedy
-from etcd_component.advice.text import Text
+from etcd_component.advice.text import Text, aside
 from etcd_component.shared.operations.operations import Operation as Op
 from etcd_component.shared.operations.operations import Trouble
 from etcd_component.shared.operations.row import OperationStage, Outcome, TableRow
 
 _FINISH = Remedy("run {up} to finish it", up=UP)
-_GIVE_UP = Remedy(
-    "to give it up and keep the data, run {destroy} if the stack has no other cluster, else delete"
-    " this one from the {inventory}",
+_REMOVE_CLUSTER = Remedy(
+    "run {destroy} if the stack has no other cluster, else delete this one from the {inventory}",
     destroy=remedy.DESTROY,
 )
+_GIVE_UP = Remedy("to give it up and keep the data, {remove}", remove=_REMOVE_CLUSTER)
 _START = Remedy("{start}", start=Manual(Action.START_MACHINE, "start the members that are down"))
 _MARK_LOST = Remedy(
     "if a machine is gone for good, set {lost} on it and run {up}",
@@ -491,9 +491,12 @@ _UNDER_WAY = (
         "the hand-back has not finished, and the former tool has a member again",
         (
             Remedy(
-                "{hand_back} and run {destroy}; the cluster can then be adopted again",
+                "if the cluster is protected, undo any new edit, {lift}; then {hand_back}, and"
+                " {remove}; the cluster can then be adopted again",
+                # The table does not know whether the safeguard is on, so these steps do not count.
+                lift=aside(remedy.advise_lifting_safeguard("a handed-back member")),
                 hand_back=Manual(Action.OTHER, "hand the other members back"),
-                destroy=remedy.DESTROY,
+                remove=_REMOVE_CLUSTER,
             ),
         ),
         stages=(OperationStage.IRREVERSIBLE,),

@@ -193,7 +193,12 @@ def test_no_member_restarts_once_another_was_handed_back(observation, previous, 
         analyze(observation), situation=Situation(hand_back, irreversible=hand_back)
     )
     (reason,) = refusals(report, plan_of(previous, RESTARTED))
-    assert "the former tool has a member again; hand the other members back" in reason
+    assert (
+        "the former tool has a member again; if the cluster is protected, undo any new edit, set"
+        " etcd_safeguard: false, and run `pulumi up` until the status no longer asks for it, even"
+        " if it fails at a handed-back member; then hand the other members back, and run"
+        " `etcd-cluster destroy` if the stack has no other cluster, else delete this one"
+    ) in reason
 
 
 def test_a_restore_does_not_change_the_minor_version(observation, predict):

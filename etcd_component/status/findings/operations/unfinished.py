@@ -16,6 +16,7 @@ from etcd_component.advice.remedy import (
     EditKind,
     Manual,
     Remedy,
+    advise_lifting_safeguard,
     by_hand,
 )
 from etcd_component.advice.text import Text, join
@@ -223,7 +224,8 @@ def _hand_back_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Status
     first = Remedy("{remove}, with {up}; then ", remove=remove, up=UP) if later else ""
     before: list[str] = [Remedy("{cure}; then ", cure=_former_tool_step(name)) for name in down]
     if cluster.blocks_destroy:
-        before.append(_lift_safeguard(cluster, done))
+        failing_at = join_words(done) if cluster.situation.under_way else ""
+        before.append(advise_lifting_safeguard(failing_at) + "; then ")
     hand_back = f"etcd-node hand-back --cluster {cluster.name}"
     commands = {
         f"on{index}": Command(f"{hand_back} --name {name} --yes", name)
@@ -243,20 +245,6 @@ def _hand_back_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Status
         # remedy undoes the hand-back, so offer finishing it only as the alternative.
         return StatusFinding(type_, problem, alternative=finish)
     return StatusFinding(type_, f"{problem}: the former tool has {join_words(done)}", finish)
-
-
-def _lift_safeguard(cluster: DesiredCluster, handed_back: list[str]) -> Remedy:
-    """Return the steps that allow the destroy at the end of a hand-back.
-
-    Each update tries to finish a half-done operation, which fails on a handed-back member. It still
-    lifts the default safeguard, or reduces `etcd_safeguard: true` to that default.
-    """
-    repeat = ""
-    if handed_back and cluster.situation.under_way:
-        members = join_words(handed_back)
-        repeat = f" until the status no longer asks for it, even if it fails at {members}"
-    allow = Edit("etcd_safeguard", False)
-    return Remedy("set {allow}, and run {up}{repeat}; then ", allow=allow, up=UP, repeat=repeat)
 
 
 def _former_tool_step(name: str) -> Manual:

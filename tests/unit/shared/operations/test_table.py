@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.advice.remedy import UP, Action, Edit, Manual, steps
+from etcd_component.advice.remedy import DESTROY, UP, Action, Edit, Manual, steps
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import (
     INTERRUPTIBLE,
@@ -171,3 +171,9 @@ def test_a_way_has_its_edit_and_its_update_as_steps():
         if way.steps == (UP,):
             assert way == "run `pulumi up` to finish it"
         assert not isinstance(way.steps[-1], Edit), way
+
+
+def test_the_safeguard_of_a_hand_back_is_named_but_is_no_step():
+    advice = table.decide(HALF_DONE["hand-back of a member"], Operation.RESTART).remedy
+    assert "set etcd_safeguard: false" in advice
+    assert advice.steps == (Manual(Action.OTHER, "hand the other members back"), DESTROY)
