@@ -65,7 +65,10 @@ def _warning(
         " if they still use them:",
         client=rotation.client,
     )
-    harm = "vip-manager then follows no failover"
+    harm = (
+        "vip-manager then follows no failover: the virtual IP can stay on a former primary until"
+        " vip-manager restarts there with the new files"
+    )
     if rotation.kind == PATRONI:
         harm = "Patroni then demotes its primary, or risks two primaries when a pause ends"
     way = Text("{harm}. To wait for them instead, delete {etcd_accept_demotion}.", harm=harm)

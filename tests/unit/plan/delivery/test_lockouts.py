@@ -62,6 +62,14 @@ def test_a_vip_manager_that_is_not_restarted_is_locked_out(restart):
     assert (f"vip-manager on {SECOND}" in text) != restart
 
 
+def test_the_preview_says_that_a_locked_out_vip_manager_can_keep_the_address():
+    assert (
+        "vip-manager then follows no failover: the virtual IP can stay on a former primary until"
+        " vip-manager restarts there with the new files. To wait"
+    ) in locked_out(DOWN, VIP, password_generation=2)
+    assert "virtual IP" not in locked_out(DOWN, password_generation=2)
+
+
 def accepting(*clients, **settings):
     return used(clients=clients, accept_demotion=("main",), **settings)
 
