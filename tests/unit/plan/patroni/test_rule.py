@@ -19,7 +19,8 @@ from tests.unit.helpers.pki.external_cas import EXPIRED, OTHER, VALID
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.demotions import client, planned, refusals, scope, used
 from tests.unit.helpers.plan.plans import stack_plan_of
-from tests.unit.helpers.state.states import after_update_to
+from tests.unit.helpers.state.adopted_states import RECORD
+from tests.unit.helpers.state.states import NEW, after_update_to
 
 RESTART, QUOTA = setting(log_level="warn"), setting(quota_bytes=2**34)
 RESTORE, ACCEPT = setting(restore=Restore(1, "latest")), setting(accept_demotion=("main",))
@@ -216,6 +217,16 @@ def test_unreadable_keys_count_as_no_unless_the_demotion_is_accepted(after):
     assert (found := refusals(update(used(), after, UNREAD))) == NO_KEYS
     assert 'etcd_accept_demotion: ["/pg/main/"]' in str(*found)
     assert refusals(update(used(), ACCEPT(after), UNREAD)) == []
+
+
+def test_unreadable_keys_refer_to_the_status_except_in_an_adoption():
+    (managed,) = refusals(update(used(), RESTART(used()), UNREAD))
+    assert "wrong password; `etcd-cluster status` shows why they cannot be read" in str(managed)
+
+    stack = stack_plan_of(NEW, used(2, adopt="1f", adoption=RECORD, auth=False))
+    assert (found := refusals(having_seen(stack, patroni={"etcd": UNREAD}))) == NO_KEYS
+    assert "wrong password; correct that first" in str(*found)
+    assert "etcd-cluster status" not in str(*found)
 
 
 def test_unreadable_keys_count_only_if_patroni_is_declared_or_was_seen():
