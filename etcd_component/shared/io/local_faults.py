@@ -13,7 +13,9 @@ from pathlib import Path
 
 from etcd_component.shared.io import write_errors
 
-_OF_WRITES = (errno.ENOSPC, errno.EDQUOT, errno.EROFS, errno.EFBIG)
+OF_DISK = (errno.ENOSPC, errno.EDQUOT, errno.EROFS)
+"""The errors of a disk that is full or read-only."""
+_OF_WRITES = (*OF_DISK, errno.EFBIG)
 _SHORTAGES = (*_OF_WRITES, errno.ENOMEM, errno.EMFILE, errno.ENFILE)
 """The errors that neither a remote machine nor the content of a file can cause."""
 _CANNOT_RUN = {126, 127}

@@ -15,9 +15,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
+from etcd_component.shared.io import local_faults
 from etcd_component.ssh.errors import WorkstationError
 
-_OF_DISK: Final = frozenset({errno.ENOSPC, errno.EDQUOT, errno.EROFS})
 _OF_OPEN_FILES: Final = frozenset({errno.EMFILE, errno.ENFILE})
 _FREE_SPACE: Final = "free space and inodes there (see `df -h` and `df -i`)"
 _PROBE_FILES: Final = 12
@@ -92,7 +92,7 @@ def raise_if_local(error: OSError, directory: Path | None = None) -> None:
         return
     if error.errno in _OF_OPEN_FILES:
         raise WorkstationError(TOO_MANY_FILES) from None
-    if error.errno not in _OF_DISK:
+    if error.errno not in local_faults.OF_DISK:
         if directory:
             require_writable(directory)
         elif error.errno == errno.ENOENT and not error.filename:
