@@ -253,3 +253,8 @@ def record_or_newest(name: str) -> Minor:
     apply, so check `SUPPORTED` before using them.
     """
     return SUPPORTED.get(name, NEWEST)
+
+
+def plain_key(key: str) -> str:
+    """Return a configuration key without `experimental-`, which later versions of etcd drop."""
+    return key.removeprefix("experimental-")

@@ -34,7 +34,7 @@ _DISABLED = "# Not for this start: "
 def with_threshold(configuration: str, version: str) -> str:
     """Return a configuration with which etcd defragments at start, if that reclaims 1 MiB."""
     key = minors.record_or_newest(minor_of(version)).defrag_at_start_key
-    plain = key.removeprefix("experimental-")
+    plain = minors.plain_key(key)
     others = re.sub(rf"(?m)^(?=(experimental-)?{plain}:)", _DISABLED, configuration)
     return f"{others}{_ADDED}{key}: 1\n"
 

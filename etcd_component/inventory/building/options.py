@@ -100,7 +100,7 @@ def read(key: str, value: Any, minor: str) -> dict[str, Any]:
         return _read_gates(_gates(require_plain(value)), minor)
     name = name_in(key, minor)
     kind = kind_of(minor, name)
-    reader = _READER_OF_KEY.get(name.removeprefix("experimental-"), _READERS[kind])
+    reader = _READER_OF_KEY.get(minors.plain_key(name), _READERS[kind])
     return {name: reader(require_plain(value))}
 
 
@@ -126,7 +126,7 @@ def gate_of(key: str) -> str:
 def name_in(key: str, minor: str) -> str:
     """Return a key's name in a minor version; unchanged if no supported version has the key."""
     is_known = any(key in known_keys(each) for each in minors.SUPPORTED)
-    new_name = _RENAMED.get(key, key.removeprefix("experimental-"))
+    new_name = _RENAMED.get(key, minors.plain_key(key))
     old_name = {new: old for old, new in _RENAMED.items()}.get(new_name, f"experimental-{new_name}")
     # Prefer the new name, because etcd 3.6 accepts both.
     candidates = [new_name, old_name] if is_known else []

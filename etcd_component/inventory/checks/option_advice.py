@@ -6,6 +6,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component.advice.text import Text, parameter
+from etcd_component.etcd_api import minors
 from etcd_component.inventory.building import options
 from etcd_component.inventory.option_faults.logs import TO_JOURNAL
 from etcd_component.shared.values.sizes import MIB
@@ -72,7 +73,7 @@ def warnings(configured: Mapping[str, Any], path_of: Callable[[str], str]) -> It
     `configured` has the values of `options.read`. `path_of` returns the user's name for a key.
     """
     for key, value in options.with_single_gates(configured).items():
-        is_risky, risk = _RISKS.get(key.removeprefix("experimental-"), (None, ""))
+        is_risky, risk = _RISKS.get(minors.plain_key(key), (None, ""))
         if is_risky and is_risky(value):
             yield Text(
                 "{option} is unsafe: {risk}. Delete it, unless that is intended",

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from etcd_component.advice.codes import Coded
+from etcd_component.etcd_api import minors
 
 Config = Mapping[str, Any]
 """The keys and values of etcd's configuration file."""
@@ -28,7 +29,7 @@ class OptionFault:
     @property
     def name(self) -> str:
         """The key without `experimental-`, which later versions of etcd drop."""
-        return self.key.removeprefix("experimental-")
+        return minors.plain_key(self.key)
 
     def is_within(self, other: "OptionFault") -> bool:
         """Return whether `other` is the same fault, and at least as harmful."""

@@ -5,6 +5,7 @@ from typing import Final
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
+from etcd_component.etcd_api import minors
 from etcd_component.inventory.building import options
 from etcd_component.inventory.option_faults.fault import Config, OptionFault
 
@@ -30,7 +31,7 @@ _CHECKPOINT: Final = "experimental-enable-lease-checkpoint"
 def find(config: Config) -> Iterator[OptionFault]:
     """Yield the options that lack their feature, and the features that cannot be used."""
     for key, value in config.items():
-        name = key.removeprefix("experimental-")
+        name = minors.plain_key(key)
         if condition := _find_condition(name, config):
             problem = Coded("option-ignored", "etcd ignores it {condition}", condition=condition)
             yield OptionFault(key, problem, is_ignored=True)
@@ -72,7 +73,7 @@ def _find_condition(name: str, config: Config) -> str:
 def _is_on(switch: str, config: Config) -> bool:
     """Return whether a switch is on, under its name in etcd 3.5 or a later one."""
     values = options.with_single_gates(config)
-    names = switch, switch.removeprefix("experimental-"), options.gate_of(switch)
+    names = switch, minors.plain_key(switch), options.gate_of(switch)
     return any(values.get(name) for name in names)
 
 
@@ -81,4 +82,4 @@ def _name_beside(switch: str, key: str) -> str:
     if key.startswith("experimental-"):
         return switch
     gate = options.gate_of(switch)
-    return f"the feature gate {gate}" if gate else switch.removeprefix("experimental-")
+    return f"the feature gate {gate}" if gate else minors.plain_key(switch)

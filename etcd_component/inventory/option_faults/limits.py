@@ -46,7 +46,7 @@ def find(config: Config, minor: str) -> Iterator[OptionFault]:
         "v2-deprecation": minors.record_or_newest(minor).v2_stages,
     }
     for key, value in config.items():
-        name = key.removeprefix("experimental-")
+        name = minors.plain_key(key)
         if name in _SHORTEST and value < _SHORTEST[name]:
             yield from _duration_faults(key, value, _SHORTEST[name])
         elif name in _RANGES and value not in _RANGES[name]:

@@ -6,6 +6,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import parameter
+from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.option_faults.fault import Config, OptionFault
 from etcd_component.inventory.option_faults.search import find_faults
@@ -77,4 +78,4 @@ def _is_installed(plan: ClusterPlan, fault: OptionFault, config: Config) -> bool
 
 
 def _by_name(config: Config) -> Config:
-    return {key.removeprefix("experimental-"): value for key, value in config.items()}
+    return {minors.plain_key(key): value for key, value in config.items()}

@@ -140,3 +140,8 @@ def test_only_the_records_have_a_supported_version_as_a_value():
         file.relative_to(ROOT).as_posix() for file in SOURCES if literal.search(file.read_text())
     }
     assert found == {"etcd_component/etcd_api/minors.py"}, "add a field to Minor instead"
+
+
+@pytest.mark.parametrize("key", ["experimental-max-learners", "max-learners"])
+def test_the_plain_key_is_the_same_in_all_versions(key):
+    assert minors.plain_key(key) == "max-learners"
