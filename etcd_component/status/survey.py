@@ -85,7 +85,7 @@ def _inspect_cluster(
             inspections[member.name] = pool.submit(
                 nodes.inspect, cluster.name, member.data_dir, node, is_brief=False
             )
-        read = partial(reader.read, hints=scopes.declared_prefixes(cluster))
+        read = partial(reader.read, hints=scopes.role_prefixes(cluster))
         statuses, cluster_status = query_members(cluster, tls, tunnels, read_scopes=read)
         visited = visit_servers(cluster, statuses) if over_ssh else {}
     facts |= {name: inspection.result() for name, inspection in inspections.items()}

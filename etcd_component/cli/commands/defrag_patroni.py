@@ -122,7 +122,7 @@ class PatroniCheck:
         cluster = self._cluster
         # The keys were last read during the alarm, so they do not show the former primaries.
         before = ScopesReading(self._scopes, is_stale=True)
-        expected = scopes.declared_prefixes(cluster)
+        expected = scopes.role_prefixes(cluster)
         after, stopped = leaders.read_again(before, cluster, self._logins(), expected, waits=True)
         return describe_primaries(
             cluster.name, before, after, stopped or (), expects_patroni=bool(self._declared)
@@ -137,7 +137,7 @@ class PatroniCheck:
     def _read_keys(self, *, has_learner: bool) -> PatroniView:
         cluster = self._cluster
         with scopes.ScopeReader(cluster, self._logins()) as reader:
-            keys = PatroniView(reader.read(scopes.declared_prefixes(cluster), leases=False))
+            keys = PatroniView(reader.read(scopes.role_prefixes(cluster), leases=False))
             if not keys.reading.scopes:
                 return keys
             visible = reader.query_visible_learners() if has_learner else ()

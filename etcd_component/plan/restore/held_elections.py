@@ -6,7 +6,7 @@ The node decides that when all members have stopped (`shared/restore/patroni_key
 from etcd_component.model import Cluster, Restore
 
 
-def declared_prefixes(cluster: Cluster) -> list[str]:
+def declared_scopes(cluster: Cluster) -> list[str]:
     """Return the prefixes of the clients of kind `patroni`."""
     keys = {*cluster.settings.patroni_prefixes}
     return sorted(key for key in keys if key.startswith("/") and key[1:].endswith("/"))
@@ -17,7 +17,7 @@ def known_prefixes(cluster: Cluster, wanted: Restore) -> list[str]:
 
     The search may have missed a scope, because nodes are new or the source is too large to inspect.
     """
-    declared = declared_prefixes(cluster)
+    declared = declared_scopes(cluster)
     unseen = (key for key in declared if not any(each.startswith(key) for each in wanted.scopes))
     return sorted([*wanted.scopes, *unseen])
 

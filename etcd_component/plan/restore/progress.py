@@ -34,7 +34,7 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> RestorePlan | None:
         begun_source=_begun_source(begun.restore, wanted, request) if begun else "",
         backs_up_first=cluster.settings.backup is not None and not wanted.skip_backup,
         to_fence=tuple(each for each in cluster.instances if each.lost and each.name in members),
-        declared_scopes=tuple(held_elections.declared_prefixes(cluster)),
+        declared_scopes=tuple(held_elections.declared_scopes(cluster)),
         known_scopes=tuple(held_elections.known_prefixes(cluster, wanted)),
         expected_holds=tuple(held_elections.expected_holds(cluster, wanted)),
     )

@@ -35,7 +35,7 @@ _HEAD_START = 0.3
 """The seconds that a connection attempt gets before the next attempt starts in parallel."""
 
 
-def declared_prefixes(cluster: DesiredCluster) -> set[str]:
+def role_prefixes(cluster: DesiredCluster) -> set[str]:
     """Return the key prefixes that the cluster's declared roles may use."""
     roles = cluster.access.roles.values() if cluster.access else ()
     return {each.key for role in roles for each in role}

@@ -23,6 +23,6 @@ def test_a_member_that_is_down_is_seen_without_any_scope(monkeypatch):
 
     declared = cluster(3)
     monkeypatch.setattr(scopes.desired, "build_if_formed", lambda _: Recorded(declared.instances))
-    monkeypatch.setattr(scopes.scopes, "declared_prefixes", lambda _: ())
+    monkeypatch.setattr(scopes.scopes, "role_prefixes", lambda _: ())
     monkeypatch.setattr(scopes.scopes, "ScopeReader", reader_for)
     assert scopes.read_view(None, declared, with_health=True).down == {"etcd-3"}
