@@ -272,6 +272,29 @@ def test_exporter_port_is_checked_changed_and_released(cluster: Cluster) -> None
     assert find_traces(single) - before == set()
 
 
+# Each process that systemd starts has the exporter's listening socket for a moment. This one keeps
+# it until a second after the socket unit has stopped for the first time.
+SLOW_TO_CLOSE = """
+[Service]
+Type=exec
+Sockets=etcd_exporter.socket
+ExecStart=sh -c 'while systemctl show -P ActiveExitTimestampMonotonic etcd_exporter.socket \\
+    | grep -qx 0; do sleep 0.1; done; sleep 1'
+"""
+
+
+def test_exporter_restarts_while_a_new_process_still_has_its_socket(cluster: Cluster) -> None:
+    single = cluster(1, exporter_port=PORT).bootstrap()
+    single.put_exporter(1)
+    single.shell(1, "cat >/etc/systemd/system/slow-to-close.service", stdin=SLOW_TO_CLOSE)
+    single.shell(1, "systemctl start slow-to-close")
+    assert '"sh"' in single.shell(1, f"ss -Hltnp sport = :{PORT}")
+
+    single.put_exporter(1)
+
+    assert "etcd_node_info" in scrape(single)
+
+
 def assert_exporter_has_no_privileges_and_no_network(single: Members) -> None:
     with socket.create_connection((single.lab_address(1), PORT), timeout=10):
         find = "pgrep -o -f '[e]tcd-node serve-metrics'"

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.preflight import firewall, network
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import systemd, units
+from etcd_component.agent.system import host, systemd, units
+from etcd_component.agent.system.waits import attempts
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse, say, warn
 from etcd_component.shared.machine.node_services import EXPORTER
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import RemovableOptions
+    from etcd_component.agent.system.waits import Waits
 
 
 def install(run: Run[RemovableOptions]) -> None:
@@ -34,10 +36,10 @@ def install(run: Run[RemovableOptions]) -> None:
     _refuse_port_of_another(instance, desired)
     _stop_exporting(paths)
     texts = {name: desired.get(name, "") for name in EXPORTER.unit_names(paths)}
-    _start(instance, units.write(texts))
+    _start(instance, units.write(texts), run.waits)
 
 
-def _start(instance: Instance, started: list[str]) -> None:
+def _start(instance: Instance, started: list[str], waits: Waits) -> None:
     name, exporter = instance.name, EXPORTER.unit(instance.paths)
     systemd.require("daemon-reload")
     doing("writing metrics for the first time")
@@ -52,6 +54,7 @@ def _start(instance: Instance, started: list[str]) -> None:
         port = as_number(address.rpartition(":")[2])
         for remark in firewall.metrics_port(instance.client_url, port):
             warn(f"{name}: {remark.text}")
+        _release_port(socket.name, port, waits)
     try:
         units.start(*started)
     except Refusal:
@@ -64,6 +67,18 @@ def _start(instance: Instance, started: list[str]) -> None:
             )
         )
     say(f"{name}: node metrics are written every 30 seconds{listens}")
+
+
+def _release_port(socket: str, port: int, waits: Waits) -> None:
+    """Stop the socket unit, and wait until its port is free. Raises Refusal.
+
+    Each process that systemd starts inherits the listening socket, and closes it a moment later. A
+    restart of the unit in that moment fails with "Address already in use".
+    """
+    systemd.require("stop", socket)
+    for _ in attempts(waits.free_port, 0.05):
+        if port not in host.listening_ports():
+            return
 
 
 def _refuse_missing_directory(instance: Instance, desired: Mapping[str, str]) -> None:

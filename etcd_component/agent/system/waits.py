@@ -85,6 +85,8 @@ class Waits(NamedTuple):
     """The pause before a download is retried; doubled after each attempt."""
     scrape: float = 60
     """Until a monitor has scraped all its targets."""
+    free_port: float = 10
+    """Until the port of a stopped socket unit is free."""
     busy: float = 300
     """Until another member has finished its defragmentation, or its snapshot."""
     quiet: float = 120

@@ -13,11 +13,13 @@ from etcd_component.agent.member.units import services
 from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import host, systemd
+from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.node_services import EXPORTER
 from etcd_component.shared.machine.paths import Paths
+from tests.support.running.waiting import NEVER
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -34,6 +36,7 @@ class Machine:
     active: set[str] = field(default_factory=set)
     failing: set[tuple[str, ...]] = field(default_factory=set)
     systemctl_calls: list[tuple[str, ...]] = field(default_factory=list)
+    waits: Waits = field(default_factory=Waits)
 
     def systemctl(self, *arguments: str) -> bool:
         self.systemctl_calls.append(arguments)
@@ -46,7 +49,7 @@ class Machine:
         text = "".join(f"--- {names[name]}\n{OURS}{body}\n" for name, body in sections.items())
         options = SimpleNamespace(remove=remove, name="etcd-1")
         run: Any = SimpleNamespace(
-            word="exporter", options=options, stdin=text, paths=paths.Paths("etcd")
+            word="exporter", options=options, stdin=text, paths=Paths("etcd"), waits=self.waits
         )
         services.run(run)
 
@@ -71,6 +74,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     monkeypatch.setattr(systemd, "show", lambda _: missing)
     monkeypatch.setattr(systemd, "is_active", lambda unit: unit in fake.active)
     monkeypatch.setattr(host, "holder_of_port", lambda *_: None)
+    monkeypatch.setattr(host, "listening_ports", set)
     monkeypatch.setattr(
         files, "atomic_write", lambda path, content, *_: path.write_text(str(content))
     )
@@ -130,6 +134,32 @@ def test_port_in_use_by_the_exporter_itself_is_accepted(
         machine.install(service="[Service]", timer="[Timer]", socket=listening(2382))
     machine.active.clear()
     with pytest.raises(Refusal, match="the port 2381"):
+        machine.install(service="[Service]", timer="[Timer]", socket=listening(2381))
+
+
+def test_the_socket_starts_only_after_its_port_is_free(machine, monkeypatch):
+    answers = [{22, 2381}, {22, 2381}, {22}]
+
+    def listening_ports():
+        assert machine.systemctl_calls[-1] == ("stop", SOCKET)
+        return answers.pop(0)
+
+    monkeypatch.setattr(host, "listening_ports", listening_ports)
+    machine.waits = Waits(free_port=NEVER)
+    machine.install(service="[Service]", timer="[Timer]", socket=listening(2381))
+    assert (answers, machine.systemctl_calls[-1]) == ([], ("restart", TIMER, SOCKET))
+
+
+def test_a_listener_at_another_address_does_not_keep_the_socket_stopped(machine, monkeypatch):
+    monkeypatch.setattr(host, "listening_ports", lambda: {2381})
+    machine.waits = Waits(free_port=0)
+    machine.install(service="[Service]", timer="[Timer]", socket=listening(2381))
+    assert machine.systemctl_calls[-1] == ("restart", TIMER, SOCKET)
+
+
+def test_a_socket_that_cannot_be_stopped_is_reported(machine):
+    machine.failing = {("stop", SOCKET)}
+    with pytest.raises(Refusal, match=f"`systemctl stop {SOCKET}` failed"):
         machine.install(service="[Service]", timer="[Timer]", socket=listening(2381))
 
 
