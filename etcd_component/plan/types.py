@@ -133,6 +133,8 @@ class MemberPlan:
     """The rendered configuration file and systemd unit."""
     peers: str
     """The members that a join contacts, as `name=peer-url,...`, including those that will leave."""
+    rejoin_peers: str
+    """The other declared members; during a rejoin, they are repeated with their former ports."""
     former_peer_ports: tuple[int, ...]
     """The other peer ports at which the member may listen until its rollout."""
     resumes_bootstrap: bool

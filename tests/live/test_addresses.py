@@ -8,10 +8,12 @@ from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.lab.releases import PINNED, PREVIOUS
 from dev.lab.shell import run
-from dev.nodes.inspection import process, readdress, shell
+from dev.nodes.inspection import process, processes, readdress, shell
+from dev.waiting import eventually
 from tests.live.addresses import NAT, address, identity, network, write
 from tests.live.conftest import Connect, inventory
 from tests.live.releases import pinned
+from tests.live.status import apply_edits, read_status
 
 __all__ = ["network"]
 
@@ -122,6 +124,36 @@ def test_a_member_joins_before_a_new_peer_port_is_in_use(network, project, conne
     stack.up()
     identity(connect(stack), network, 10, 11, 12, peer_port=2480)
     assert connect(stack)("get", "kept", "--print-value-only") == "yes"
+    assert stack.up().changed == {}
+
+
+@pytest.mark.feature("addresses", "half-done")
+@pytest.mark.parametrize("has_restarted", [False, True])
+def test_a_wiped_member_rejoins_while_a_new_peer_port_is_half_done(
+    network, project, connect, has_restarted
+):
+    stack = project.running(inventory(network, 3))
+    connect(stack)("put", "kept", "yes")
+    stack.edit(etcd_peer_port=2480)
+    if has_restarted:
+        stack.kill_up_when(" etcd-1-rollout updated ")
+    else:
+        stack.pulumi("up", "--yes", "--skip-preview", "--target", "**-config")
+    assert connect(stack).members()["etcd-3"]["peerURLs"][0].endswith(":2380")
+    network.kill(12)
+    network.wipe(12)
+    network.start(12)
+    client = connect(stack)
+    eventually("the others have a leader", lambda: client.run("put", "a", "b").returncode == 0)
+
+    apply_edits(stack, read_status(stack.patient))
+    stack.up()
+    identity(connect(stack), network, 10, 11, 12, peer_port=2480)
+    assert connect(stack)("get", "kept", "--print-value-only") == "yes"
+    # The next update drops the former ports from the step's command line, and restarts nothing.
+    running = processes(network, 3)
+    assert stack.up().changed == {"updated": 1}
+    assert processes(network, 3) == running
     assert stack.up().changed == {}
 
 

@@ -31,6 +31,16 @@ class Admission(Enum):
     """Add the instance as a new member."""
 
 
+def find_at_former_port(seen: Observed, members: Sequence[Member]) -> Member | None:
+    """Return the entry of a rejoining instance that differs only in its peer port, or None.
+
+    A wiped machine does not know which port it had before an unfinished change of that port.
+    """
+    host = seen.peer_url.rpartition(":")[0]
+    named = (each for each in members if seen.rejoin_is_requested and each.name == seen.name)
+    return next((each for each in named if each.peer_url.rpartition(":")[0] == host), None)
+
+
 def decide_admission(seen: Observed, own: Member | None) -> Admission | RefuseVerdict:
     """Decide how the cluster admits the instance. `own` is its entry in the member list."""
     if own is not None and own.started:

@@ -59,7 +59,7 @@ def add(
     known = rejoin.members_to_join(run, instance, client, peer.url)
     session.choose(voter_urls(known, instance.peer_urls))
     members = session.members()
-    former = instance.find_own_entry(members)
+    former = instance.find_own_entry(members) or admission.find_at_former_port(seen, members)
     decision = admission.decide_admission(seen, former)
     if former and decision is admission.Admission.REMOVE_FORMER:
         if not former.is_learner:

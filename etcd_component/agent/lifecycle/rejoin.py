@@ -149,10 +149,12 @@ def _require_answer_of_majority(
         if not any(each.name == peer.name or peer.url in each.peer_urls for each in own)
         if own and client.members_or_none(peer.url) is None
     ]
-    if len(missing) >= quorum(len(declared) + 1):
+    # Count names, because a peer is declared at several ports while its port changes.
+    names = dict.fromkeys(peer.name for peer in missing)
+    if len(names) >= quorum(len({peer.name for peer in declared}) + 1):
         refuse(
             f"{instance.name} keeps its data: it is split off from"
-            f" {', '.join(peer.name for peer in missing)}, which do not answer."
+            f" {', '.join(names)}, which do not answer."
             f" {split_brain.CHOOSE}"
         )
 

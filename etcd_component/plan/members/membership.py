@@ -1,6 +1,6 @@
 """The plan of which members join, restart, rejoin, move and leave."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from types import MappingProxyType
 
 from etcd_component import render
@@ -46,11 +46,12 @@ def build_plan(
     ports = {
         name: moves.former_peer_ports(previous.instance(name), url) for name, url in urls.items()
     }
-    former = [f"{name}={url}" for name, url in leaving.items()] + [
-        f"{name}={url.rpartition(':')[0]}:{port}"
-        for name, url in urls.items()
-        for port in ports[name]
-    ]
+
+    def at_former_ports(names: Iterable[str]) -> list[str]:
+        hosts = {name: urls[name].rpartition(":")[0] for name in names}
+        return [f"{name}={host}:{port}" for name, host in hosts.items() for port in ports[name]]
+
+    former = [f"{name}={url}" for name, url in leaving.items()] + at_former_ports(urls)
 
     def member(instance: Instance) -> MemberPlan:
         applied = previous.instance(instance.name)
@@ -63,12 +64,15 @@ def build_plan(
         changes_only_url_form = is_outdated and rolled_out is not None
         repairs = nodes.begins_repair(applied, instance)
         is_reached = not (instance.lost or instance.is_absent)
+        rejoins, peers = instance.rejoin > applied.reports.join.rejoin, cluster.peers_of(instance)
+        others = [each.name for each in cluster.present if each.name != instance.name]
         return MemberPlan(
             instance=instance,
             action=_action(applied, instance, arrival),
             node=nodes.build_plan(previous, cluster, instance, restore, destroy),
             files=files,
-            peers=",".join(filter(None, [cluster.peers_of(instance), *former])),
+            peers=",".join(filter(None, [peers, *former])),
+            rejoin_peers=",".join([peers, *at_former_ports(others)]) if rejoins else peers,
             former_peer_ports=ports.get(instance.name, ()),
             resumes_bootstrap=applied.bootstrapping and nodes.is_correctable(previous, instance),
             is_promoted=is_promoted,
@@ -81,7 +85,7 @@ def build_plan(
             restarts=is_reached and is_outdated and not (is_promoted and changes_only_url_form),
             raises_quota=0 < quota_in(applied.etcd_config) < cluster.settings.quota_bytes,
             repeats_rollout=applied.has_other_files,
-            rejoins=instance.rejoin > applied.reports.join.rejoin,
+            rejoins=rejoins,
             repairs=repairs,
             is_rejoin_raised=instance.rejoin > applied.joined_with.rejoin,
             is_repair_raised=instance.repair > applied.joined_with.repair,

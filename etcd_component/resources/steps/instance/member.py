@@ -41,7 +41,7 @@ def join(
         create = steps.command("join", *learner, version, peers, "--new")
     else:
         create = steps.command("join", *learner, version, peers, more=founding)
-    rejoin = [version, ("--peers", cluster.peers_of(steps.model))] if steps.generation else []
+    rejoin = [version, ("--peers", steps.member.rejoin_peers)] if steps.generation else []
     opts = steps.depending_on(
         instance.installed,
         # Ignore `create`, because it lists the peers at the time of the join. A later change of the

@@ -13,6 +13,7 @@ from etcd_component.agent.decide.admission import (
     decide_admission,
     decide_role,
     describe_unique_writes,
+    find_at_former_port,
     initial_cluster,
     is_declared_corrupt,
     objection_to_removal,
@@ -121,6 +122,13 @@ def test_only_learners_that_should_vote_are_promoted(
 )
 def test_a_counter_that_a_new_host_inherits_disarms_no_alarm(observed, own, is_named):
     assert is_declared_corrupt(observed, own) == is_named
+
+
+def test_only_a_rejoin_finds_its_entry_at_another_port():
+    wiped = replace(HERE, peer_url="https://c:2480", rejoin=1)
+    assert find_at_former_port(wiped, [FIRST, OWN]) == OWN
+    assert find_at_former_port(replace(wiped, rejoin_done=1), [FIRST, OWN]) is None
+    assert find_at_former_port(wiped, [member(4, "c"), member(3, "d")]) is None
 
 
 def test_voter_cannot_become_a_learner() -> None:
