@@ -146,7 +146,9 @@ def test_a_wiped_member_rejoins_while_a_new_peer_port_is_half_done(
     client = connect(stack)
     eventually("the others have a leader", lambda: client.run("put", "a", "b").returncode == 0)
 
-    apply_edits(stack, read_status(stack.patient))
+    report = read_status(stack.patient)
+    assert "peer-url" not in {key for _, key in report.findings}
+    apply_edits(stack, report)
     stack.up()
     identity(connect(stack), network, 10, 11, 12, peer_port=2480)
     assert connect(stack)("get", "kept", "--print-value-only") == "yes"

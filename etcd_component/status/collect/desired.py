@@ -107,6 +107,8 @@ class DesiredMember:
     """
     former_url: str = ""
     """The URL at which it may still serve clients, because a change of its port is half done."""
+    former_peer_ports: tuple[int, ...] = ()
+    """The peer ports that it may still have, because a change of that port is half done."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -390,6 +392,7 @@ def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
         quota=0 if record.restoring else int(declared.quota),
         awaits_preflight=applied.has_agent and applied.claim is None,
         former_url="" if applied.is_rolled_out else _former_url(record, declared.client_url),
+        former_peer_ports=() if applied.is_rolled_out else applied.former_peer_ports,
     )
 
 

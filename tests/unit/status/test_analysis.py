@@ -301,6 +301,17 @@ def test_a_member_is_matched_by_id_before_its_peer_url(three: DesiredCluster) ->
     ]
 
 
+@pytest.mark.parametrize(
+    ("port", "expected"), [(2280, []), (9999, [("peer-url", "etcd-3", "manual")])]
+)
+def test_only_the_update_changes_a_former_peer_port(three, port, expected):
+    first, second, third = (listed_member(member) for member in three.members)
+    waiting = dataclasses.replace(three.members[2], former_peer_ports=(2280,))
+    half_done = dataclasses.replace(three, members=(*three.members[:2], waiting))
+    listed = dataclasses.replace(third, peer_urls=(f"https://10.10.10.12:{port}",))
+    assert findings(with_members(healthy(half_done), first, second, listed)) == expected
+
+
 def test_without_a_login_the_member_list_comes_from_a_node(three: DesiredCluster) -> None:
     foreign = ListedMember(9, "", ("https://10.9.9.9:2380",), ())
     observation = healthy(three)

@@ -210,7 +210,10 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[StatusFind
             again=UP,
         )
         yield StatusFinding(IS_VOTER, "is a voter, but declared as a learner", remedy, row.name)
-    if member.peer_url not in entry.peer_urls:
+    # A member listens at its former port until the update restarts it and changes its entry.
+    host = member.peer_url.rpartition(":")[0]
+    expected = [member.peer_url, *(f"{host}:{port}" for port in member.former_peer_ports)]
+    if not entry.is_at(expected):
         peer = ",".join(entry.peer_urls)
         message = f"its peer URL in the cluster is {peer} instead of {member.peer_url}"
         url = shlex.quote(member.peer_url)
