@@ -93,6 +93,13 @@ def test_a_rejoin_is_not_used_up_while_the_other_side_is_silent(etcd):
     assert etcd.state.rejoin_done == 0
 
 
+def test_a_silent_peer_counts_once_while_its_port_changes(etcd):
+    force(etcd, 1)
+    etcd.down = {2, 3}
+    peers = f"{PEERS.replace(':2380', ':2480')},{PEERS}"
+    etcd.refuses("join", "from etcd-2, etcd-3, which do not answer", rejoin=1, peers=peers)
+
+
 def test_a_member_without_data_does_not_join_the_first_side_that_answers(etcd):
     force(etcd, 2)
     etcd.lose_data()
