@@ -7,6 +7,7 @@ ends with the SHA-256 of all bytes before.
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import os
 import struct
@@ -99,11 +100,21 @@ def read_values(file: Path, bucket: bytes) -> list[bytes]:
     for _ in range(_COPY_ATTEMPTS):
         before = read(file).transaction
         # Read without a buffer, which could hold pages of an earlier transaction.
-        with file.open("rb", buffering=0) as stream:
+        with _ignoring_rewritten_pages(file, before), file.open("rb", buffering=0) as stream:
             found = _Reader(stream).values(bucket)
-        if read(file).transaction == before:
-            return found
+            if read(file).transaction == before:
+                return found
     raise Damaged("it changes while it is read")
+
+
+@contextlib.contextmanager
+def _ignoring_rewritten_pages(file: Path, transaction: int) -> Iterator[None]:
+    """Suppress Damaged if a later transaction was committed, which may have reused a page."""
+    try:
+        yield
+    except Damaged:
+        if read(file).transaction == transaction:
+            raise
 
 
 def iter_revisions(file: Path) -> Iterator[tuple[bytes, int, bool]]:
@@ -126,16 +137,11 @@ def find_keys(file: Path, wanted: re.Pattern[bytes]) -> dict[bytes, bytes]:
     former = None
     for _ in range(_COPY_ATTEMPTS):
         before = read(file).transaction
-        try:
-            with file.open("rb") as stream:
-                found = _Reader(stream).keys(wanted)
-        except Damaged:
-            if read(file).transaction == before:
-                raise
-            continue
-        if read(file).transaction == before or found.keys() == former:
-            return found
-        former = found.keys()
+        with _ignoring_rewritten_pages(file, before), file.open("rb") as stream:
+            found = _Reader(stream).keys(wanted)
+            if read(file).transaction == before or found.keys() == former:
+                return found
+            former = found.keys()
     raise Damaged("it changes while it is read")
 
 

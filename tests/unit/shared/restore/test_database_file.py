@@ -61,6 +61,20 @@ def test_values_of_several_transactions_are_not_returned(busy):
         database_file.read_values(busy, b"meta")
 
 
+def test_values_are_read_again_after_a_rewritten_page(tmp_path, monkeypatch):
+    file = tmp_path / "db"
+    file.write_bytes(database(transaction=1))
+
+    def commit_once(*_):
+        if database_file.read(file).transaction == 1:
+            file.write_bytes(database(transaction=2))
+            raise Damaged("it is damaged")
+        return [b"value"]
+
+    monkeypatch.setattr(database_file._Reader, "values", commit_once)
+    assert database_file.read_values(file, b"members") == [b"value"]
+
+
 def test_keys_are_searched_until_two_searches_agree(busy, monkeypatch):
     searches = iter([{b"a": b"1"}, {b"a": b"2", b"b": b"2"}, {b"a": b"3", b"b": b"3"}])
     monkeypatch.setattr(database_file._Reader, "keys", lambda *_: next(searches))
