@@ -23,6 +23,7 @@ SITES = {
     "0.8": sites.SudoPassword,
     "0.9": sites.Learner,
     "0.10": sites.Learner,
+    "0.11": sites.Learner,
 }
 *_, NEWEST = SITES
 

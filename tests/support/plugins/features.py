@@ -77,6 +77,7 @@ FEATURES = {
     "release-0.8": Feature("a stack of that release is continued"),
     "release-0.9": Feature("a stack of that release is continued"),
     "release-0.10": Feature("a stack of that release is continued"),
+    "release-0.11": Feature("a stack of that release is continued"),
     "restore": Feature(
         "restores from a backup, a file or a survivor", ("Proved backups and restore", "restore")
     ),
