@@ -10,6 +10,7 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.operations.verdict import RefuseVerdict
+from etcd_component.shared.values.parsing import without_port
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -36,9 +37,9 @@ def find_at_former_port(seen: Observed, members: Sequence[Member]) -> Member | N
 
     A wiped machine does not know which port it had before an unfinished change of that port.
     """
-    host = seen.peer_url.rpartition(":")[0]
+    host = without_port(seen.peer_url)
     named = (each for each in members if seen.rejoin_is_requested and each.name == seen.name)
-    return next((each for each in named if each.peer_url.rpartition(":")[0] == host), None)
+    return next((each for each in named if without_port(each.peer_url) == host), None)
 
 
 def decide_admission(seen: Observed, own: Member | None) -> Admission | RefuseVerdict:

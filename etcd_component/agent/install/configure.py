@@ -26,7 +26,7 @@ from etcd_component.shared.members.configuration import hides_client_url, quota_
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, minor_change
 from etcd_component.shared.protocol.sections import split_sections
-from etcd_component.shared.values.parsing import value_in
+from etcd_component.shared.values.parsing import value_in, without_port
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
@@ -141,7 +141,7 @@ def _refuse_another_member(
         configured, declared = value_in(present, key), value_in(desired, key)
         if configured == declared or (key == _PEER_URL_KEY and state.is_moving):
             continue
-        if key != _PEER_URL_KEY or _host(configured) != _host(declared):
+        if key != _PEER_URL_KEY or without_port(configured) != without_port(declared):
             refuse(
                 Coded(
                     "joined-member-setting-changed",
@@ -169,10 +169,6 @@ def _refuse_with_port_change(change: VersionChange) -> None:
                 "the peer port changes too. Make the two changes in separate updates"
             )
         )
-
-
-def _host(url: str) -> str:
-    return url.rpartition(":")[0]
 
 
 def _write_unit(paths: Paths, text: str) -> None:

@@ -18,6 +18,7 @@ from etcd_component.shared.diagnosis.links import BLOCKED, OPEN, REFUSED, Networ
 from etcd_component.shared.io import files
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.members.peer import Peer
+from etcd_component.shared.values.parsing import without_port
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -59,7 +60,7 @@ def observe(target: ProbeTarget) -> Network:
         # same peer port as this one also uses the same client port.
         peers = [*target.peers, *([Peer(target.name, target.peer_url)] if is_settled else [])]
         alike = (each for each in target.peers if urlsplit(each.url).port == ports[0])
-        clients = [Peer(each.name, f"{each.url.rpartition(':')[0]}:{ports[1]}") for each in alike]
+        clients = [Peer(each.name, f"{without_port(each.url)}:{ports[1]}") for each in alike]
     if addresses is None:
         # This member's own name could not be looked up. Probe it too: in a cluster of one, no other
         # link would show the failure.

@@ -22,7 +22,7 @@ from etcd_component.shared.diagnosis.rejections import (
     REVOKED,
     Rejection,
 )
-from etcd_component.shared.values.parsing import first_group
+from etcd_component.shared.values.parsing import first_group, without_port
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -106,7 +106,7 @@ def _rejection(fields: dict[str, str]) -> Rejection | None:
         )
         return Rejection(PERMISSION, user, key)
     if event in _HANDSHAKES:
-        address = fields.get("remote-addr", "").rpartition(":")[0].strip("[]")
+        address = without_port(fields.get("remote-addr", "")).strip("[]")
         for pattern, reason in _REASONS:
             if re.search(pattern, error):
                 return Rejection(HANDSHAKE, address[:_LENGTH], reason)

@@ -17,6 +17,7 @@ from etcd_component.inventory.values.quantities import nanoseconds
 from etcd_component.model import Cluster, Node, quorum
 from etcd_component.model.errors import ConfigurationError, Diagnostics
 from etcd_component.shared.machine.paths import overlap
+from etcd_component.shared.values.parsing import without_port
 
 _METRICS_URLS: Final = "listen-metrics-urls"
 _ALL_ADDRESSES: Final = frozenset({"", "0.0.0.0", "[::]"})  # noqa: S104
@@ -183,7 +184,7 @@ def check_metrics_ports(
                 add(member.node, host, port, parameter(name) + f" of {member.name}")
     if monitor:
         model = monitor.monitor
-        add(model.node, model.listen.rpartition(":")[0], model.port, "the monitor")
+        add(model.node, without_port(model.listen), model.port, "the monitor")
         add(model.node, "127.0.0.1", model.alerts_port, "the monitor's vmalert")
     for cluster, member in members:
         urls = cluster.settings.options.get(_METRICS_URLS, "").replace("localhost", "127.0.0.1")

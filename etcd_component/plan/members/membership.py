@@ -20,6 +20,7 @@ from etcd_component.plan.types import (
     UnfinishedDestroy,
 )
 from etcd_component.shared.members.configuration import hides_client_url, quota_in, with_url_form
+from etcd_component.shared.values.parsing import without_port
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.records.instance import InstanceRecord, RolloutRecord
 
@@ -48,7 +49,7 @@ def build_plan(
     }
 
     def at_former_ports(names: Iterable[str]) -> list[str]:
-        hosts = {name: urls[name].rpartition(":")[0] for name in names}
+        hosts = {name: without_port(urls[name]) for name in names}
         return [f"{name}={host}:{port}" for name, host in hosts.items() for port in ports[name]]
 
     former = [f"{name}={url}" for name, url in leaving.items()] + at_former_ports(urls)

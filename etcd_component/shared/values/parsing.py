@@ -36,3 +36,11 @@ def value_in(text: str, key: str) -> str:
     """Return the scalar on the line of a top-level YAML key, or "" if the key is missing."""
     rest = f"\n{text}".partition(f"\n{key}:")[2]
     return re.sub("[\"']", "", rest.partition("\n")[0]).strip()
+
+
+def without_port(address: str) -> str:
+    """Return a URL or a `host:port` up to its port, which it must have.
+
+    The scheme and the brackets of an IPv6 address stay, so another port can be appended.
+    """
+    return address.rpartition(":")[0]

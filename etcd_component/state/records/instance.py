@@ -14,7 +14,7 @@ from etcd_component.shared.machine.node_services import EXPORTER, PIGSTY_PATHS
 from etcd_component.shared.members.configuration import client_url_in
 from etcd_component.shared.pki import cert_logins
 from etcd_component.shared.protocol.result import Result
-from etcd_component.shared.values.parsing import value_in
+from etcd_component.shared.values.parsing import value_in, without_port
 from etcd_component.state.records.machine import Counters, MachineRecord
 
 
@@ -221,7 +221,7 @@ class InstanceRecord(MachineRecord):
     def awaits_move(self) -> bool:
         """Whether the last update declared a new address, and ended before claiming the node."""
         url = self.declared.peer_url if self.declared else ""
-        wanted = url.removeprefix("https://").rpartition(":")[0].strip("[]")
+        wanted = without_port(url).removeprefix("https://").strip("[]")
         return self.is_present and bool(wanted) and self.address not in {"", wanted}
 
     @property

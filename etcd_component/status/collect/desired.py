@@ -26,6 +26,7 @@ from etcd_component.shared.adoption.found import PIGSTY
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.protocol.facts import FormerMember
 from etcd_component.shared.space.defrag import rule_in
+from etcd_component.shared.values.parsing import without_port
 from etcd_component.ssh import Login
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.cluster import ClusterRecord
@@ -410,7 +411,7 @@ def _former_url(record: ClusterRecord, url: str) -> str:
 
     The result is empty if the host had no other URL than `url`.
     """
-    host = url.rpartition(":")[0]
+    host = without_port(url)
     former = (f"https://{each}" for each in record.endpoints)
     return next((each for each in former if each != url and each.startswith(f"{host}:")), "")
 

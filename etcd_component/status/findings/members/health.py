@@ -24,6 +24,7 @@ from etcd_component.shared.diagnosis.finding_type import (
 from etcd_component.shared.members.gate import LAG
 from etcd_component.shared.pki.certificates import has_postdated_issuer, issuer_end
 from etcd_component.shared.space.defrag import is_full, is_tight
+from etcd_component.shared.values.parsing import without_port
 from etcd_component.shared.values.times import DAY
 from etcd_component.status.collect.desired import DesiredMember
 from etcd_component.status.findings.machines.local_clock import is_hidden_by_clock
@@ -211,7 +212,7 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[StatusFind
         )
         yield StatusFinding(IS_VOTER, "is a voter, but declared as a learner", remedy, row.name)
     # A member listens at its former port until the update restarts it and changes its entry.
-    host = member.peer_url.rpartition(":")[0]
+    host = without_port(member.peer_url)
     expected = [member.peer_url, *(f"{host}:{port}" for port in member.former_peer_ports)]
     if not entry.is_at(expected):
         peer = ",".join(entry.peer_urls)
