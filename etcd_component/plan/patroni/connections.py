@@ -16,7 +16,7 @@ from etcd_component.plan.patroni.risk import (
     must_show,
 )
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.shared.values.parsing import value_in
+from etcd_component.shared.values.parsing import value_in, without_port
 
 
 def risks(
@@ -149,7 +149,7 @@ def _name_remaining_ciphers(plan: ClusterPlan) -> str:
 def _closes_listeners(plan: ClusterPlan) -> bool:
     def hosts(config: str) -> set[str]:
         urls = filter(None, value_in(config, "listen-client-urls").split(","))
-        return {url.rpartition(":")[0] for url in urls}
+        return {without_port(url) for url in urls}
 
     return any(
         hosts(plan.previous.instance(each.name).etcd_config) - new
