@@ -32,6 +32,7 @@ from etcd_component.resources.delivery import closing_lines
 from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Goal, Procedure, Site
 from etcd_component.resources.engine import interceptor, ordering, rerun_triggers, run
+from etcd_component.resources.engine.update_end import After
 from etcd_component.resources.messages import display, primaries
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.held_access import HeldAccess
@@ -194,7 +195,7 @@ class Deliveries:
         # languages is not told when the deletions end.
         is_program = pulumi.runtime.get_root_resource() is not None
         if self._context.plan.deletes_instances and is_program and not self._plan.hold:
-            interceptor.around_deletions(partial(_wait_on_exit, running))
+            interceptor.update_end().after(After.DELIVERY, partial(_wait_for, running))
         else:
             await asyncio.wrap_future(running)
         if not is_resolved:
@@ -290,9 +291,6 @@ def _with_servers(goal: Goal, servers: _Servers) -> Goal:
     return replace(goal, plan=replace(goal.plan, clients=tuple(clients)))
 
 
-@contextmanager
-def _wait_on_exit(running: Future[None]) -> Iterator[None]:
-    try:
-        yield
-    finally:
-        running.result()
+def _wait_for(running: Future[None], _is_applied: bool) -> list[str]:
+    running.result()
+    return []  # A client's server must not fail an update.

@@ -10,7 +10,7 @@ three methods of the monitor, because Pulumi has no public interface for these n
   (`explain_stopped_engine`), because the SDK's own error is misleading. They also run our code
   while the engine works on them (`around_requests`), since a program is not told of a saved state.
 - `SignalAndWaitForShutdown` runs our code before and after the engine's deletions
-  (`around_deletions`). This is the last chance to prevent them.
+  (`update_end`). This is the last chance to prevent them.
 
 An SDK that used a second client would bypass these patches without any error. So each public
 component calls `sdk_check.require_intercepted` before it creates its children.
@@ -28,6 +28,7 @@ from pulumi.runtime import settings
 from pulumi.runtime.proto.resource_pb2 import RegisterResourceRequest, RegisterResourceResponse
 
 from etcd_component.model import resource_types
+from etcd_component.resources.engine.update_end import UpdateEnd
 from etcd_component.resources.messages import display
 
 _Listener = Callable[[str, RegisterResourceResponse], None]
@@ -44,7 +45,7 @@ class Interceptor:
         self.preparations: dict[str, Callable[[], None]] = {}
         self.listeners: list[_Listener] = []
         self.request_managers: list[tuple[Context, _Manager]] = []
-        self.deletion_managers: list[tuple[Context, _Manager]] = []
+        self.end = UpdateEnd()
         self.stop_explanation: Callable[[], str | None] = lambda: None
         for name, patch in (
             ("RegisterResource", self._register_resource),
@@ -74,7 +75,7 @@ class Interceptor:
             return _call_within_all(self.request_managers, partial(send, request, **options))
 
     def _signal_end(self, send: Callable[..., Any], request: Any, **options: Any) -> Any:
-        return _call_within_all(self.deletion_managers, partial(send, request, **options))
+        return self.end.run(partial(send, request, **options))
 
     @contextmanager
     def _explain_stop(self) -> Iterator[None]:
@@ -134,13 +135,6 @@ def around_requests(manager: _Manager) -> None:
     install().request_managers.append((copy_context(), manager))
 
 
-def around_deletions(manager: _Manager) -> None:
-    """Enter a context manager before the engine deletes resources, and exit it afterwards.
-
-    If entering it raises an error, nothing is deleted. A later manager encloses the earlier ones.
-    Each runs in a worker thread, with the caller's context variables.
-
-    The engine starts to delete when the SDK signals the program's success, and responds when it is
-    done. With a delete hook instead, Pulumi would refuse `pulumi destroy` without `--run-program`.
-    """
-    install().deletion_managers.append((copy_context(), manager))
+def update_end() -> UpdateEnd:
+    """Return the hooks that run before, during and after the engine's deletions in this run."""
+    return install().end

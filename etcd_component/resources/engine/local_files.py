@@ -7,8 +7,7 @@ by path, so the files are put into the launcher's directory.
 
 import hashlib
 import secrets
-from collections.abc import Collection, Iterable, Iterator
-from contextlib import contextmanager
+from collections.abc import Collection, Iterable
 from functools import partial
 from pathlib import Path
 
@@ -16,6 +15,7 @@ import pulumi
 
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, run
+from etcd_component.resources.engine.update_end import Before
 from etcd_component.resources.messages import display
 from etcd_component.ssh import launcher, launcher_stub
 
@@ -66,15 +66,9 @@ def offer_launcher_to_deletions(stubs: Collection[str]) -> None:
     That is done at once, because a replacement deletes early, and because the plugin for other
     languages is not told when the deletions begin. A Python program checks the file again then.
     """
-
-    @contextmanager
-    def installed() -> Iterator[None]:
-        _install_launchers(stubs)
-        yield
-
     if stubs and not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
         _install_launchers(stubs)
-        interceptor.around_deletions(installed)
+        interceptor.update_end().before(Before.LAUNCHER, partial(_install_launchers, stubs))
 
 
 def _install_launchers(scripts: Iterable[str]) -> None:

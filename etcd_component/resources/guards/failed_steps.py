@@ -6,13 +6,14 @@ rejects as damaged. A program cannot predict every deletion, such as that of an 
 So this guard fails the program, after which the engine deletes nothing.
 """
 
-from collections.abc import Container, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Container, Sequence
+from functools import partial
 
 from pulumi.runtime.proto import resource_pb2
 
 from etcd_component.advice.text import Text
 from etcd_component.resources.engine import interceptor
+from etcd_component.resources.engine.update_end import Before
 from etcd_component.resources.messages import display
 
 
@@ -31,13 +32,8 @@ def watch(failed: list[str], recorded: Container[str]) -> None:
         if is_skipped or response.result != resource_pb2.SUCCESS:
             failed.append(name)
 
-    @contextmanager
-    def refuse_after_failure() -> Iterator[None]:
-        require_none(failed)
-        yield
-
     interceptor.on_response(record_failure)
-    interceptor.around_deletions(refuse_after_failure)
+    interceptor.update_end().before(Before.FAILED_STEPS, partial(require_none, failed))
 
 
 def require_none(failed: Sequence[str]) -> None:

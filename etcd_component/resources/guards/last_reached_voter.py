@@ -2,13 +2,12 @@
 
 When an update replaces voters, no other check can ensure that. The checks before the update (the
 review) run before the new voters join, and the clients' files are delivered in parallel with the
-deletions. So this check is the last thing before the deletions, and a refusal fails the program.
+deletions. So this check runs just before the deletions, and a refusal fails the program.
 The engine then deletes nothing, also with `--continue-on-error`, and the next update checks again.
 """
 
 import asyncio
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
@@ -27,6 +26,7 @@ from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, run
+from etcd_component.resources.engine.update_end import Before
 from etcd_component.resources.guards import known_members
 from etcd_component.resources.messages import display, primaries
 from etcd_component.resources.messages.update_summary import HeldSummaries
@@ -79,7 +79,8 @@ def guard_removal(
     removals = current.state(_Removals)
     if not (is_package or removals.is_guarded):
         removals.is_guarded = True
-        interceptor.around_deletions(partial(_check_before_deletions, removals))
+        check_all = partial(_check_before_deletions, removals)
+        interceptor.update_end().before(Before.REACHED_VOTER, check_all)
 
     async def prepare() -> Sequence[pulumi.Resource]:
         await pulumi.Output.from_input(settled).future()
@@ -128,11 +129,9 @@ def _read_scopes(context: ClusterContext, credentials: Sequence[Any] | None) -> 
     return assume_primaries(reading, earlier)
 
 
-@contextmanager
-def _check_before_deletions(removals: Sequence[_Removal]) -> Iterator[None]:
+def _check_before_deletions(removals: Sequence[_Removal]) -> None:
     with sdk.as_run_error():
         asyncio.run(_admit_or_refuse(removals))
-    yield
 
 
 async def _admit_or_refuse(removals: Sequence[_Removal]) -> None:

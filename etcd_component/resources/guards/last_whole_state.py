@@ -14,6 +14,7 @@ from etcd_component.command_lines import message_protocol
 from etcd_component.observe.pulumi_arguments import Invocation
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor
+from etcd_component.resources.engine.update_end import During
 from etcd_component.resources.messages import display
 from etcd_component.ssh.workstation import local_failures
 from etcd_component.state.local import damage, files
@@ -42,7 +43,7 @@ class CopyGuard:
         self._keeper.try_to_keep()
         sdk.show_errors_once()
         interceptor.around_requests(self._keeping)
-        interceptor.around_deletions(self._keeping)
+        interceptor.update_end().during(During.STATE_COPY, self._keeping)
 
     def require_copy(self) -> None:
         """Stop from now on if the copy cannot be made. A recovery goes on without it."""

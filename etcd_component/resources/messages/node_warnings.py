@@ -24,6 +24,7 @@ from etcd_component.resources.engine import interceptor, rerun_triggers, run
 from etcd_component.resources.engine.registered_steps import RegisteredSteps
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.engine.transport import StepCommand
+from etcd_component.resources.engine.update_end import During
 from etcd_component.resources.messages import display
 from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.shared.io.parallel import for_each
@@ -103,13 +104,13 @@ def follow_deletions() -> None:
     state = current.state(_RunState)
     if not (state.follows_deletions or message_protocol.runs_under_cli()):
         state.follows_deletions = True
-        interceptor.around_deletions(partial(_follow_journals, current))
+        interceptor.update_end().during(During.JOURNALS, partial(_follow_journals, current))
 
 
 @contextmanager
 def _follow_journals(current: EngineRun) -> Iterator[None]:
-    possible = () if current.failed else current.previous.deletions
-    deleted = (each for each in possible if each.name not in current.state(RegisteredSteps).names)
+    registered = current.state(RegisteredSteps).names
+    deleted = (each for each in current.previous.deletions if each.name not in registered)
     logins, context = {each.login for each in deleted}, copy_context()
 
     def follow(keys: Path, login: Login) -> Follower | None:

@@ -13,7 +13,6 @@ An update that may be a recovery names the primary of each scope, also if there 
 import asyncio
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -24,6 +23,7 @@ from etcd_component.advice.text import join
 from etcd_component.model import Cluster
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import interceptor, ordering, run
+from etcd_component.resources.engine.update_end import After
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.shared.io.parallel import for_each
@@ -125,7 +125,7 @@ def report(
             return
         comparisons = current.state(_Comparisons)
         if not comparisons:
-            interceptor.around_deletions(partial(_compare_after_deletions, comparisons))
+            interceptor.update_end().after(After.PRIMARIES, partial(_compare_all, comparisons))
         comparisons.append(compare)
 
     pulumi.Output.all(ordering.find_unfinished(steps).apply(len), finished, *credentials).apply(
@@ -147,16 +147,10 @@ def updated_cluster(
     return DesiredCluster(cluster.name, members, ca, certificate, key, (password,))
 
 
-@contextmanager
-def _compare_after_deletions(comparisons: _Comparisons) -> Iterator[None]:
-    """Show the outcomes. Raises RunError for a lost primary, unless another error came first."""
-    is_applied = False
-    try:
-        yield
-        is_applied = True
-    finally:
-        outcomes = sorted(for_each(lambda compare: compare(), comparisons))
-        for each in outcomes:
-            each.show(FAILS_WHEN_APPLIED if is_applied and each.lost else "")
+def _compare_all(comparisons: _Comparisons, is_applied: bool) -> Iterator[str]:
+    """Show the outcomes, and yield the reason to fail the update if a primary was lost."""
+    outcomes = sorted(for_each(lambda compare: compare(), comparisons))
+    for each in outcomes:
+        each.show(FAILS_WHEN_APPLIED if is_applied and each.lost else "")
     if lost := [name for each in outcomes for name in each.lost]:
-        raise display.run_error(describe_failure(lost))
+        yield describe_failure(lost)

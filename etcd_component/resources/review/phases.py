@@ -4,9 +4,8 @@ A review plans the update, queries the machines, runs the checks and shows what 
 """
 
 import asyncio
-from collections.abc import Callable, Iterator, Sequence, Set
+from collections.abc import Callable, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from dataclasses import replace
 from functools import partial
 from typing import Any, Protocol, Self
@@ -32,6 +31,7 @@ from etcd_component.preview.changes.summary import summarize
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, run
 from etcd_component.resources.engine.declarations import Declarations
+from etcd_component.resources.engine.update_end import Before
 from etcd_component.resources.messages import node_warnings
 from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.resources.review import (
@@ -264,15 +264,14 @@ class UpdateReview:
         """
         line = self._run.invoked.line
         if not self._plan.run.is_preview and (line.is_whole_update or not line.command):
-            interceptor.around_deletions(partial(self._refuse_demotions, names))
+            refuse = partial(self._refuse_demotions, names)
+            interceptor.update_end().before(Before.DROPPED_CLUSTERS, refuse)
         elif line.is_update or not line.command:
             dropped = await asyncio.to_thread(self._check_dropped, names)
             self._report.warn(*dropped.refusals, *dropped.warnings)
 
-    @contextmanager
-    def _refuse_demotions(self, names: Set[str]) -> Iterator[None]:
+    def _refuse_demotions(self, names: Set[str]) -> None:
         self._report.show_problems(self._check_dropped(names), CheckStage.DROPPED)
-        yield
 
     def _check_dropped(self, names: Set[str]) -> StackPlan:
         dropped = names - self._run.state(Declarations).names

@@ -10,6 +10,7 @@ import pytest
 
 from etcd_component.model import Delivery
 from etcd_component.resources.delivery import after_steps
+from etcd_component.resources.engine.update_end import UpdateEnd
 from etcd_component.resources.steps.servers import Servers
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.state.last_update import parse
@@ -107,7 +108,7 @@ def test_a_crash_keeps_the_other_warnings(world, monkeypatch, part):
 
 
 def test_a_member_leaves_while_the_servers_get_the_new_endpoints(world, monkeypatch):
-    deleting, managers, endpoints, visit = threading.Event(), [], set(), world.visit
+    deleting, end, endpoints, visit = threading.Event(), UpdateEnd(), set(), world.visit
 
     def hanging(login, requests):
         assert deleting.wait(60)
@@ -115,10 +116,9 @@ def test_a_member_leaves_while_the_servers_get_the_new_endpoints(world, monkeypa
         return visit(login, requests)
 
     world.visit = hanging
-    monkeypatch.setattr(after_steps.interceptor, "around_deletions", managers.append)
+    monkeypatch.setattr(after_steps.interceptor, "update_end", lambda: end)
     update(model(1), model(2))
-    with managers[0]():
-        deleting.set()
+    end.run(deleting.set)
     assert endpoints == {model(1).endpoints}
 
 

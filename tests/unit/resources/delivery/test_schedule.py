@@ -14,6 +14,7 @@ from etcd_component.model.login import Transport
 from etcd_component.plan.delivery.types import CredentialRotations, DeliveryPlan
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources.delivery import after_steps
+from etcd_component.resources.engine.update_end import UpdateEnd
 from etcd_component.shared.access.hold import Hold
 from tests.unit.helpers.clients.simulated_servers import (
     HOSTS,
@@ -197,15 +198,15 @@ def test_these_deliveries_end_before_the_deletions_begin(engine, deletes, root, 
     engine.deletes_instances, engine.root = deletes, root
     engine.update(*rotations)
     assert engine.world.visits
-    assert not engine.interceptor.around_deletions.called
+    assert not engine.interceptor.update_end.called
 
 
 def test_any_other_delivery_ends_with_the_deletions(engine):
     engine.deletes_instances = True
+    engine.interceptor.update_end.return_value = end = UpdateEnd()
     engine.update()
-    (deleting,) = engine.interceptor.around_deletions.call_args.args
-    with deleting():
-        pass
+    assert engine.interceptor.update_end.called
+    end.run(lambda: None)
     assert {*engine.world.visits} == {PRIMARY, REPLICA}
 
 

@@ -1,8 +1,6 @@
 """Each run has one interceptor, and a component that bypasses it gets no children."""
 
 import copy
-from contextlib import contextmanager
-from functools import partial
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -15,6 +13,7 @@ from pulumi.runtime.proto.resource_pb2 import RegisterResourceRequest
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, sdk_check
+from etcd_component.resources.engine.update_end import After, Before
 from etcd_component.testing import EtcdMocks
 
 COMPONENTS = {
@@ -71,20 +70,13 @@ def test_runs_of_one_process_share_nothing(new_run):
     assert names == ["first"]
 
 
-def test_a_later_manager_encloses_the_earlier_one_and_the_deletions(new_run):
+def test_the_end_of_a_run_encloses_its_deletions(new_run):
     monitor, events = new_run(), []
     monitor.SignalAndWaitForShutdown = events.append
-
-    @contextmanager
-    def manager(name):
-        events.append(name)
-        yield
-        events.append(name)
-
-    for name in ("earlier", "later"):
-        interceptor.around_deletions(partial(manager, name))
+    interceptor.update_end().after(After.DELIVERY, lambda _: events.append("after") or ())
+    interceptor.update_end().before(Before.LAUNCHER, lambda: events.append("before"))
     monitor.SignalAndWaitForShutdown("deletions")
-    assert events == ["later", "earlier", "deletions", "earlier", "later"]
+    assert events == ["before", "deletions", "after"]
 
 
 @pytest.mark.parametrize("method", ["RegisterResource", "RegisterResourceOutputs"])

@@ -1,7 +1,7 @@
 """An update removes a voter only if the server of each Patroni reaches one that stays."""
 
 from concurrent.futures import Future
-from contextlib import ExitStack, nullcontext
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import cache
 from types import SimpleNamespace
@@ -14,6 +14,7 @@ from etcd_component.model import Delivery
 from etcd_component.observe.clients import known_members as observer
 from etcd_component.resources.delivery import after_steps
 from etcd_component.resources.engine import interceptor, run
+from etcd_component.resources.engine.update_end import UpdateEnd
 from etcd_component.resources.guards import known_members, last_reached_voter
 from etcd_component.resources.messages import display, primaries
 from etcd_component.resources.review.observation import prepare_removal_check
@@ -50,7 +51,8 @@ class Update(FirewalledWorld):
 
     def __init__(self, monkeypatch):
         super().__init__()
-        self.messages, self.waits, self.managers, self.down = [], [], [], set()
+        self.messages, self.waits, self.end, self.down = [], [], UpdateEnd(), set()
+        self.hooked = Mock(return_value=self.end)
         self.recording, self.during_wait = Recording(), lambda: None
         self.read_again = Mock(side_effect=lambda _: self.read())
         self.asked_nodes = Mock(side_effect=self._answer_for_nodes)
@@ -59,7 +61,7 @@ class Update(FirewalledWorld):
         monkeypatch.setattr(servers, "visit", self.visit)
         monkeypatch.setattr(observer, "ask_members", self.asked_nodes)
         monkeypatch.setattr(known_members, "wait_with_progress", self._sit_out)
-        monkeypatch.setattr(interceptor, "around_deletions", self.managers.append)
+        monkeypatch.setattr(interceptor, "update_end", self.hooked)
         monkeypatch.setattr(display, "show", self.messages.append)
         monkeypatch.setattr(primaries, "report", Mock())
         self._patch = monkeypatch
@@ -102,9 +104,7 @@ class Update(FirewalledWorld):
             )
             after_steps()
             self._patch.setattr(run, "current", lambda: runs[0])
-            with ExitStack() as entered:
-                for manager in reversed(self.managers):
-                    entered.enter_context(manager())
+            self.end.run(lambda: None)
         except pulumi.RunError as error:
             return str(error)
         return ""
@@ -264,7 +264,7 @@ def test_a_package_checks_before_its_last_resource(update, monkeypatch, closed):
     monkeypatch.setattr(last_reached_voter, "pulumi", package)
     update.closed[PRIMARY] = closed
     assert bool(update.to(members(2, 3))) == bool(closed)
-    assert not update.managers
+    assert not update.hooked.called
     assert (("pulumi:index:Stash", "etcd-ready") in update.recording.resources) != bool(closed)
     assert ("at the end" in update.summary) != bool(closed)
 
@@ -273,7 +273,7 @@ def test_an_update_without_a_change_makes_no_further_call(update):
     update.closed[PRIMARY] = {2, 3}
     assert not update.with_delivery().to(members(1, 2, 3))
     assert sorted(update.visits) == [PRIMARY, REPLICA]  # Those of the delivery.
-    assert (update.probed, update.waits, update.managers) == ([], [], [])
+    assert (update.probed, update.waits, update.hooked.called) == ([], [], False)
     assert (update.read_again.call_count, update.asked_nodes.call_count) == (0, 0)
 
 

@@ -15,6 +15,7 @@ from etcd_component.model import Delivery
 from etcd_component.model.login import Transport
 from etcd_component.resources.delivery import after_steps
 from etcd_component.resources.engine import run
+from etcd_component.resources.engine.update_end import UpdateEnd
 from etcd_component.resources.messages import primaries
 from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
 from etcd_component.resources.steps import leader_zone
@@ -55,10 +56,10 @@ def waits(world, monkeypatch):
         state = {name: {"stdout": each.stdout} for name, each in before.commands.items()}
         if ran:
             state[ran]["stdout"] = f"again\n{state[ran]['stdout']}"
-        managers, reading = [], Future()
+        end, reading = UpdateEnd(), Future()
         reading.set_result(World().read())
         sdk = SimpleNamespace(is_mocked=lambda: False)
-        monkeypatch.setattr(primaries.interceptor, "around_deletions", managers.append)
+        monkeypatch.setattr(primaries.interceptor, "update_end", lambda: end)
         for module in (after_steps, leader_zone):
             monkeypatch.setattr(module, "sdk", sdk)
         monkeypatch.setattr(after_steps, "Site", lambda *_: world.site)
@@ -73,8 +74,7 @@ def waits(world, monkeypatch):
             prepare(run.current())
 
         record(model, before=before, state=state, program=program)
-        with managers[-1]() if managers else nullcontext():
-            pass
+        end.run(lambda: None)
         return awaited.called
 
     return update
@@ -211,12 +211,12 @@ def shown(monkeypatch):
 
 @pytest.fixture
 def switch_over(monkeypatch):
-    """Give a function that runs a program, and returns the context of its deletions."""
+    """Give a function that runs a program, and then its end around `delete`."""
 
-    def update(model=None, before=None, **baseline):
-        managers, reading = [nullcontext], Future()
+    def update(model=None, before=None, delete=lambda: None, **baseline):
+        end, reading = UpdateEnd(), Future()
         reading.set_result(before or led_by("a"))
-        monkeypatch.setattr(primaries.interceptor, "around_deletions", managers.append)
+        monkeypatch.setattr(primaries.interceptor, "update_end", lambda: end)
         monkeypatch.setattr(leaders, "read_again", lambda *_, **__: (led_by("b"), set()))
 
         def program():
@@ -224,15 +224,15 @@ def switch_over(monkeypatch):
             run.current().state(ReviewedClusters)["etcd"] = ReviewResult(patroni=patroni)
 
         record(model or cluster(1), program=program)
-        return managers[-1]()
+        end.run(delete)
 
     return update
 
 
 def test_a_changed_primary_fails_the_update_after_its_deletions(switch_over, shown):
     deleted = []
-    with pytest.raises(pulumi.RunError, match="in the scope main"), switch_over():
-        deleted.append("a user")
+    with pytest.raises(pulumi.RunError, match="in the scope main"):
+        switch_over(delete=lambda: deleted.append("a user"))
     assert deleted
     assert [each.code for each in shown] == [FAILS_WHEN_APPLIED]
 
@@ -241,8 +241,7 @@ def test_a_changed_primary_fails_the_update_after_its_deletions(switch_over, sho
     "excuse", [{"is_recovery": True}, {"model": cluster(1, accept_demotion=("main",))}]
 )
 def test_a_recovery_and_an_acceptance_only_warn(switch_over, shown, excuse):
-    with switch_over(**excuse):
-        pass
+    switch_over(**excuse)
     assert [each.code for each in shown] == [""]
 
 
@@ -259,23 +258,21 @@ def test_a_recovery_names_the_primary_also_without_earlier_keys(
     switch_over, monkeypatch, before, is_recovery, said
 ):
     monkeypatch.setattr(primaries.display, "show", show := Mock())
-    with switch_over(before=before, is_recovery=is_recovery):
-        pass
+    switch_over(before=before, is_recovery=is_recovery)
     texts = (str(each.args[0]).partition("PostgreSQL cluster ")[2] for each in show.call_args_list)
     assert [*filter(None, texts)] == said
 
 
 def test_an_update_with_another_error_is_not_called_applied(switch_over, shown):
-    with pytest.raises(pulumi.RunError, match="a failed step"), switch_over():
-        raise pulumi.RunError("a failed step")
+    with pytest.raises(pulumi.RunError, match="a failed step"):
+        switch_over(delete=Mock(side_effect=pulumi.RunError("a failed step")))
     assert [each.code for each in shown] == [""]
 
 
 def test_a_package_for_another_language_only_warns(switch_over, shown, monkeypatch):
     runtime = SimpleNamespace(get_root_resource=lambda: None, is_dry_run=lambda: False)
     monkeypatch.setattr(primaries, "pulumi", SimpleNamespace(runtime=runtime, Output=pulumi.Output))
-    with switch_over():
-        pass
+    switch_over()
     assert [each.code for each in shown] == [""]
 
 
@@ -302,7 +299,7 @@ def test_an_update_that_leaves_no_quorum_for_a_login_has_lost_the_primary(monkey
 @pytest.mark.parametrize("is_recovery", [False, True])
 def test_only_a_recovery_waits_for_a_new_scope(monkeypatch, shown, is_recovery):
     """The wait for its slow leader would time out, and so hide the change in the other scope."""
-    slept, managers, reading = [], [], Future()
+    slept, end, reading = [], UpdateEnd(), Future()
     new = replace(led_by("c").scopes[0], prefix="/pg/new/", name="new", loop_wait=200)
 
     def read(_):
@@ -317,11 +314,11 @@ def test_only_a_recovery_waits_for_a_new_scope(monkeypatch, shown, is_recovery):
     reader = SimpleNamespace(read=read, query_voters=lambda: ({}, set()))
     monkeypatch.setattr(leaders.scopes, "ScopeReader", lambda *_: nullcontext(reader))
     monkeypatch.setattr(leaders, "time", SimpleNamespace(sleep=slept.append, monotonic=lambda: 0))
-    monkeypatch.setattr(primaries.interceptor, "around_deletions", managers.append)
+    monkeypatch.setattr(primaries.interceptor, "update_end", lambda: end)
     monkeypatch.setattr(run.EngineRun, "may_affect_clients", lambda *_: True)
     reading.set_result(led_by("a"))
     record(cluster(1), program=program)
     fails = pytest.raises(pulumi.RunError, match="in the scope main")
-    with nullcontext() if is_recovery else fails, managers[-1]():
-        pass
+    with nullcontext() if is_recovery else fails:
+        end.run(lambda: None)
     assert (sum(slept) > 1) == is_recovery
