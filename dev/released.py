@@ -15,6 +15,7 @@ COMMITS: Final = {
     "0.8": "1804f221",
     "0.9": "ff958651",
     "0.10": "b181ba89",
+    "0.11": "d27c02c40",
 }
 """The commit of each release."""
 

@@ -251,8 +251,10 @@ class Learner(Patroni):
     def after_backup(self):
         self.learner, urls = process(self.nodes, self.number), self.advertised_urls()
         address = f"{self.nodes.address(3)}:2379"
-        assert urls["etcd-4"] == [f"{'https' if self.was_visible else 'unixs'}://{address}"]
-        self.hidden = urls | {"etcd-4": [f"unixs://{address}"]}
+        # Up to release 0.10, a new cluster got etcd 3.6, whose learners hide in another form.
+        hidden = f"unixs://{address}" if self.release in {"0.9", "0.10"} else f"unixs:///{address}"
+        assert urls["etcd-4"] == [f"https://{address}" if self.was_visible else hidden]
+        self.hidden = urls | {"etcd-4": [hidden]}
         self.client_urls = self.stack.state().outputs["client_urls"]
 
     def check_status(self):

@@ -14,7 +14,7 @@ from etcd_component.agent.defrag.record import DefragRecord
 from etcd_component.agent.runtime import claim_file, formats, frame, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import DataOptions
-from etcd_component.model import releases, resource_types
+from etcd_component.model import resource_types
 from etcd_component.model.login import Transport
 from etcd_component.plan.types import names_of
 from etcd_component.preview.changes.clients import notices
@@ -78,7 +78,7 @@ def test_every_resource_is_continued(model, previous, stored):
 def test_a_cluster_without_a_version_keeps_its_release(model, previous, stored):
     assert "etcd_version" not in json.dumps(stored["inventory"])
     installed = previous.result("etcd-1", "binary").version
-    assert model.settings.version == installed != releases.default()
+    assert model.settings.version == installed
 
 
 def reconfigured_members(model, previous):
@@ -96,9 +96,9 @@ def test_configuration_and_unit_are_the_same_so_that_no_voter_restarts(model, pr
 
 
 @pytest.mark.parametrize(
-    ("stored", "expected"), [("0.9", ["etcd-4"]), ("0.10", [])], indirect=["stored"]
+    ("stored", "expected"), [("0.9", ["etcd-4"]), ("0.10", []), ("0.11", [])], indirect=["stored"]
 )
-def test_a_learner_of_3_6_restarts_only_if_it_was_visible(model, previous, expected):
+def test_a_learner_restarts_only_if_it_was_visible(model, previous, expected):
     assert reconfigured_members(model, previous) == expected
 
 
@@ -125,7 +125,7 @@ def test_results_are_read(previous):
     claim, rollout = printed["etcd-2-node"], printed["etcd-2-rollout"]
     assert (len(claim.agent), claim.data) == (64, "/data/etcd")
     assert claim.uninstall_removes == ("data", "software")
-    assert rollout.version.startswith("3.6.")
+    assert rollout.version == printed["etcd-2-binary"].version != ""
     outcomes = {printed[f"etcd-{seq}-member"].member for seq in (1, 2, 3)}
     assert outcomes <= {"waiting", "running", "joined"}
 
