@@ -1,9 +1,10 @@
-"""A restore without Patroni's current keys, under a real Patroni whose replica lags."""
+"""A restore without Patroni's current keys, under a Patroni whose replica lags or is empty."""
 
 from __future__ import annotations
 
 import base64
 import json
+import re
 
 import pytest
 
@@ -14,7 +15,7 @@ from dev.nodes.inspection import FIRST, shell
 from tests.live.data import keys
 from tests.live.hosts import names, write_hosts
 from tests.live.patroni_pair import CLIENTS, KEY, leader_and_replica, pair, same_primary
-from tests.live.status import read_status
+from tests.live.status import read_status, type_in
 
 pytestmark = pytest.mark.feature("patroni", "restore")
 
@@ -23,6 +24,8 @@ __all__ = ["pair"]
 VARIABLES = {"etcd_clients": {"pg-main": CLIENTS["pg-main"]}, "etcd_safeguard": False}
 ROWS = "50000"
 """Their WAL is several times Patroni's default `maximum_lag_on_failover`."""
+DATA = "/var/lib/postgresql/pair"
+INITIALIZE = "/pg/main/initialize"
 LOST = {"etcd_lost": True}
 LEARNER = {"etcd_learner": True}
 FAILOVER = "patronictl failover --candidate NAME --force"
@@ -213,6 +216,88 @@ def test_a_failsafe_primary_ends_the_hold_of_a_scope_that_the_backup_lacks(
     pair.run_on(primary, "systemctl stop patroni")
     pair.eventually("a failover", lambda: pair.leader == replica)
     assert sql(pair, replica, "select count(*) from missed") == ROWS
+
+
+def wait_until_it_asks_for_a_leader(pair, name):
+    """Wait for three cycles of a Patroni without data. It must not have created a database."""
+    journal = (
+        "journalctl -q -o cat _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID patroni)"
+    )
+
+    def has_decided():
+        log = pair.run_on(name, journal)
+        assert "bootstrap a new cluster" not in log, log
+        return log.count("waiting for leader to bootstrap") > 2
+
+    pair.eventually(f"three cycles on {name}", has_decided)
+    assert pair.run_on(name, f"ls -A {DATA} 2>/dev/null || :") == ""
+
+
+def postgres_findings(stack):
+    postgres = read_status(stack.patient).cluster["postgres"]
+    return {each["key"]: each for each in postgres["findings"]}
+
+
+@pytest.mark.slow
+def test_no_empty_server_leads_a_scope_that_the_backup_lacks(
+    pair, nodes, start_etcd, connect, tmp_path
+):
+    """The empty server is the first to reach etcd, and is still there after a second restore."""
+    stack = start_etcd({1: {}})
+    connect(stack)("snapshot", "save", str(tmp_path / "old.db"))
+    primary, empty = start_patroni(stack, pair, tmp_path)
+    system = connect(stack)("get", INITIALIZE)
+    pair.run_on(empty, f"systemctl stop patroni && rm -r {DATA}")
+    write_rows_that_the_replica_misses(pair, primary)
+    pair.run_on(primary, "systemctl stop patroni")
+    replace_machine(nodes)
+
+    for number in (1, 2):
+        stack.edit(etcd_restore={"from": str(tmp_path / "old.db"), "number": number})
+        assert_named(restore(stack)[1])
+        pair.run_on(empty, "systemctl start patroni")
+        wait_until_it_asks_for_a_leader(pair, empty)
+        assert_status_names_the_hold(stack)
+        pair.run_on(empty, "systemctl stop patroni")
+
+    pair.run_on_both("systemctl start patroni")
+    client = connect(stack)
+    assert_all_wait(pair, client)
+    assert [*postgres_findings(stack)] == ["scope-election-held"]
+    listing = "patronictl list -f json"
+    pair.eventually("a position", lambda: choose_candidate(pair.run_on(empty, listing), 1))
+    pair.run_on(empty, FAILOVER.replace("NAME", choose_candidate(pair.run_on(empty, listing), 1)))
+    assert_no_row_is_lost(pair, client, primary, empty)
+    assert client("get", INITIALIZE) == system
+
+
+@pytest.mark.slow
+def test_a_new_scope_starts_after_the_command_in_the_note(
+    pair, nodes, start_etcd, connect, etcdctl, tmp_path
+):
+    stack = start_etcd({1: {}})
+    connect(stack)("snapshot", "save", str(tmp_path / "old.db"))
+    replace_machine(nodes)
+    stack.edit(etcd_restore={"from": str(tmp_path / "old.db"), "number": 1})
+    stack.up()
+    copy_files(stack, pair, tmp_path / "files")
+    pair.configure((DIRECTORY, DIRECTORY), **SHORT_TIMES)
+    pair.run_on_both("systemctl start patroni")
+    for number in pair.numbers:
+        wait_until_it_asks_for_a_leader(pair, f"node{number}")
+
+    printed = stack.patient.status().text
+    print(printed)
+    (command,) = re.findall(r"`([^`]*etcdctl del[^`]*)`", " ".join(printed.split()))
+    assert postgres_findings(stack)["scope-may-be-new"]["note"]
+    type_in(stack, command, etcdctl)
+
+    pair.eventually("a leader and a replica", lambda: pair.is_replicating)
+    leader, replica = leader_and_replica(pair)
+    pair.assert_replicating(leader)
+    assert not {"scope-election-held", "scope-may-be-new"} & {*postgres_findings(stack)}
+    pair.run_on(leader, "systemctl stop patroni")
+    pair.eventually("a failover", lambda: pair.leader == replica)
 
 
 @pytest.mark.slow

@@ -31,7 +31,8 @@ def parse_scopes(
     `stamps` has the lease and the revision of each key.
     """
     grouped = group_by_prefix(values)
-    names = _name_scopes({prefix for prefix in candidates(values) if is_proven(grouped[prefix])})
+    proven = {prefix for prefix in candidates(values) if is_proven(grouped[prefix])}
+    names = _name_scopes(proven - _find_parents(grouped))
     found = (_scope(each, names[each], grouped[each], api, stamps or {}) for each in sorted(names))
     held = find_holds(values)
     return [scope for scope in found if scope.servers or scope.system_id or scope.prefix in held]
@@ -39,12 +40,25 @@ def parse_scopes(
 
 def find_holds(values: Mapping[str, str]) -> tuple[str, ...]:
     """Return the prefixes that have no leader, and whose election a restore holds."""
-    grouped, in_use = group_by_prefix(values), candidates(values)
-    # Skip the parent of Citus groups. A restore that knew none of the groups has written its hold
-    # there, where Patroni neither reads nor ends it.
-    parents = {client_prefix(each, in_use) for each in in_use} - in_use
-    held = (prefix for prefix, keys in grouped.items() if is_hold(keys.get(STATUS, "")))
-    return tuple(sorted(each for each in {*held} - parents if "leader" not in grouped[each]))
+    grouped = group_by_prefix(values)
+    held = {prefix for prefix, keys in grouped.items() if is_hold(keys.get(STATUS, ""))}
+    held -= _find_parents(grouped)
+    return tuple(sorted(each for each in held if "leader" not in grouped[each]))
+
+
+def _find_parents(grouped: Mapping[str, Mapping[str, str]]) -> set[str]:
+    """Return the prefixes that have only the keys of a hold, and a scope below them.
+
+    A restore that knew no scope below a client's prefix has written its hold there. If that is the
+    parent of Citus groups, or a namespace, Patroni neither reads nor ends the hold.
+    """
+    proven = [prefix for prefix, keys in grouped.items() if is_proven(keys)]
+    return {
+        prefix
+        for prefix, keys in grouped.items()
+        if keys.keys() <= {STATUS, "initialize"} and not keys.get("initialize")
+        if any(each != prefix and each.startswith(prefix) for each in proven)
+    }
 
 
 def parse_positive(value: object, default: int) -> int:

@@ -5,6 +5,7 @@ election, an old `config` ends a pause, and an old `sync` admits a replica that 
 none of the keys is taken from the source of a restore. See `patroni/ha.py`.
 
 Without current keys, Patroni cannot tell which replicas lag, so the scope's election is held.
+A scope that has no database yet looks the same, so its user must delete `initialize` afterwards.
 """
 
 from __future__ import annotations
@@ -135,22 +136,17 @@ def list_changes(
         _change(each, past.get(each, {}), current.get(each, {}), is_uncertain=each in uncertain)
         for each in found
     ]
-    # Such a scope gets no empty `initialize`. Its Patroni may be new, and could then never create
-    # its database.
     unseen = (each for each in declared if not any(prefix.startswith(each) for prefix in found))
-    return changes + [
-        ScopeChange(each, (), {STATUS: with_hold("")}, {}, Scope.ttl) for each in sorted(unseen)
-    ]
+    return changes + [_change(each, {}, {}, is_uncertain=True) for each in sorted(unseen)]
 
 
 def _change(
     prefix: str, past: Mapping[str, str], current: Mapping[str, str], *, is_uncertain: bool
 ) -> ScopeChange:
-    if "initialize" in past and not is_proven(current):
-        # Neither restore nor delete `initialize`. With the old system ID, a server that has another
-        # ID would exit. Without the key, an empty server would create a new database. An empty
-        # value causes neither, and the leader fills it in.
-        current = {"initialize": "", **current}
+    # Without `initialize`, an empty server would create a new database and lead. With the source's
+    # system ID, a server that has another would exit. An empty value causes neither, and a server
+    # with data fills it in.
+    current = {"initialize": "", **current}
     if is_uncertain or STATUS not in current:
         current = {**current, STATUS: with_hold(current.get(STATUS, ""))}
     lasting = {name: value for name, value in current.items() if name in LASTING}

@@ -40,7 +40,7 @@ from etcd_component.status.findings.postgres.compatibility import (
     time_findings,
 )
 from etcd_component.status.findings.postgres.etcd_faults import alarm_findings, fault_findings
-from etcd_component.status.findings.postgres.held_election import hold_findings
+from etcd_component.status.findings.postgres.held_election import hold_findings, new_scope_findings
 from etcd_component.status.findings.postgres.leaders import leader_findings
 from etcd_component.status.findings.postgres.missing_keys import reading_findings, unused_findings
 from etcd_component.status.findings.postgres.rejections import rejection_findings
@@ -128,6 +128,7 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[StatusFinding]], ...]
         release_findings,
         leader_findings,
         hold_findings,
+        new_scope_findings,
         time_findings,
         learner_findings,
     ),

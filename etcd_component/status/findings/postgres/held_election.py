@@ -1,9 +1,9 @@
-"""The finding on a scope whose election a restore holds."""
+"""The findings on a scope whose election a restore holds."""
 
 from collections.abc import Iterator
 
 from etcd_component.advice.database_servers import FIND_CONFIGURATION
-from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.shared.diagnosis.finding_type import (
     FindingType,
     Section,
@@ -13,17 +13,24 @@ from etcd_component.shared.diagnosis.finding_type import (
 )
 from etcd_component.shared.patroni.election_hold import HOW_TO_END
 from etcd_component.shared.patroni.scope import Scope
-from etcd_component.status.findings.postgres.view import PostgresView
+from etcd_component.status.findings.postgres.view import PostgresView, is_plain
 from etcd_component.status.results import StatusFinding
 
 ELECTION_HELD = FindingType(
     "scope-election-held",
     Section.POSTGRES,
-    "A restore lacked the scope's current keys, so no replica promotes itself. It is a note if only"
-    " a client's declaration suggests that the scope exists.",
+    "A restore lacked the scope's current keys, so no replica promotes itself. It is a note if the"
+    " scope has no other key, not even `initialize`.",
     traits=Trait.OUTAGE,
     urgency=Urgency.OUTAGE,
     severity=Severity.EITHER,
+)
+MAY_BE_NEW = FindingType(
+    "scope-may-be-new",
+    Section.POSTGRES,
+    "A restore keeps empty servers from creating a database, and no key shows that the scope has"
+    " one. A scope whose servers with data are all down or cut off looks the same.",
+    severity=Severity.NOTE,
 )
 
 
@@ -41,3 +48,25 @@ def hold_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
         scope.name,
         note=scope.prefix in view.unused_prefixes,
     )
+
+
+def new_scope_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
+    """Note how to let a held scope create its database, unless a key shows that it has one.
+
+    This is never the fix of the hold: if the scope has a database after all, an empty server would
+    take it over, and the true primary would shut down.
+    """
+    # An empty server has another state while it runs `initdb`.
+    are_empty = all(
+        each.role == "uninitialized" and each.state == "stopped" for each in scope.servers
+    )
+    had_leader = scope.system_id or scope.roster or scope.is_paused is not None
+    if scope.prefix not in view.reading.held or had_leader or not are_empty:
+        return
+    condition = "only if no server has its data, not even one that is down"
+    remedy = by_hand(Action.DECIDE, f"{condition}, delete its key `initialize`")
+    if is_plain(scope.prefix):
+        delete = view.command(f"etcdctl del {scope.prefix}initialize")
+        remedy = Remedy("{condition}, run {delete}", condition=condition, delete=delete)
+    problem = "if it is a new scope, the restore keeps Patroni from creating its database"
+    yield StatusFinding(MAY_BE_NEW, problem, remedy, scope.name, note=True)

@@ -1,6 +1,5 @@
 """Findings on scopes whose keys show no working primary."""
 
-import re
 from collections.abc import Iterator
 
 from etcd_component.advice import database_servers
@@ -17,7 +16,7 @@ from etcd_component.shared.diagnosis.finding_type import (
 )
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
-from etcd_component.status.findings.postgres.view import PostgresView
+from etcd_component.status.findings.postgres.view import PostgresView, is_plain
 from etcd_component.status.results import StatusFinding
 from etcd_component.text.words import join_words, some_of
 
@@ -185,7 +184,7 @@ def _advise_on_retirement(scope: Scope, view: PostgresView) -> Remedy:
 
     It prefers etcdctl, because `patronictl remove` needs a server and a login that may be gone.
     """
-    if not re.fullmatch(r"[\w./-]{1,200}", scope.prefix):
+    if not is_plain(scope.prefix):
         advice = "only if the scope is retired for good, delete it with `patronictl remove`"
         return by_hand(Action.DECIDE, advice)
     # If other scopes are below the prefix, delete only the `initialize` key, so that their keys

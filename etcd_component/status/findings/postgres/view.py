@@ -1,5 +1,6 @@
 """The input of the functions that report on PostgreSQL."""
 
+import re
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -99,3 +100,8 @@ class PostgresView:
     def command(self, line: str) -> Step:
         """Return a local command with the options that select this stack and cluster."""
         return make_runnable(Command(line), self.etcd.cluster, self.etcd.stack)
+
+
+def is_plain(prefix: str) -> bool:
+    """Return whether a prefix can be printed in a shell command without quotes."""
+    return bool(re.fullmatch(r"[\w./-]{1,200}", prefix))

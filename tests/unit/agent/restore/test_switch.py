@@ -111,6 +111,8 @@ def test_unconfirmed_keys_hold_the_election_of_each_scope(joined, edits, capsys,
         shutil.rmtree(joined.data / "member")
     joined.run(f"{SWITCH} --declared-scope /pg/ --declared-scope /later/")
     assert (written_config(edits), held(edits)) == (None, [b"/pg/status", b"/later/status"])
+    assert written(edits)[b"/pg/initialize"] == (b"7589012345678901234" if has_data else b"")
+    assert written(edits)[b"/later/initialize"] == b""
     assert "keys in /pg/, /later/ are lost or may be outdated" in capsys.readouterr().out
 
 

@@ -87,10 +87,32 @@ def test_a_second_restore_keeps_the_hold_of_the_first():
     assert change.holds_election
 
 
-def test_a_declared_scope_without_keys_is_held_and_can_still_be_created():
+def test_a_declared_scope_without_keys_lets_no_empty_server_create_a_database():
     changes = list_changes(below("/citus/0/", ALL), {}, declared=["/citus/", "/new/"])
     assert [each.prefix for each in changes] == ["/citus/0/", "/new/"]
-    assert (changes[1].lasting, changes[1].deleted) == (HOLD, ())
+    assert (changes[1].lasting, changes[1].deleted) == ({"initialize": "", **HOLD}, ())
+
+
+@pytest.mark.parametrize("past", [{}, {"members/a": MEMBER}, {"initialize": "", **HOLD}, ALL])
+@pytest.mark.parametrize(
+    "current",
+    [None, {"members/a": MEMBER}, {"initialize": "", **HOLD}, ALL | {"initialize": "8" * 19}],
+)
+def test_a_held_scope_has_the_current_system_id_or_an_empty_one(past, current):
+    scopes = {"/pg/": current} if current else {}
+    (change,) = list_changes(below("/pg/", past), scopes, uncertain=scopes, declared=["/pg/"])
+    assert change.holds_election
+    assert change.lasting["initialize"] == (current or {}).get("initialize", "")
+
+
+def test_an_interrupted_restore_writes_the_same_keys_again():
+    (first,) = list_changes({}, {}, declared=["/pg/"])
+    assert list_changes(below("/pg/", first.lasting), {}, declared=["/pg/"]) == [first]
+
+
+def test_a_second_restore_keeps_the_hold_of_a_scope_that_no_backup_has():
+    (first,) = list_changes({}, {}, declared=["/pg/"])
+    assert list_changes({}, select_proven(find_scopes(below("/pg/", first.lasting)))) == [first]
 
 
 @pytest.mark.parametrize(

@@ -21,6 +21,8 @@ ONLY_HOLD = {"status": '{"optime":9223372036854775807}'}
 HELD = {**ONLY_HOLD, "initialize": ""}
 REPLICA = {"api_url": "http://db-1:8008/patroni", "role": "replica", "state": "running"}
 WAITING = {**HELD, "members/db-1": json.dumps(REPLICA)}
+EMPTY = {"api_url": "http://db-2:8008/patroni", "role": "uninitialized", "state": "stopped"}
+WITHOUT_DATA = {**HELD, "members/db-2": json.dumps(EMPTY)}
 LEADING = {"leader": "db-1", "members/db-1": json.dumps(REPLICA | {"role": "primary"})}
 FAILOVER = "patronictl failover --candidate NAME --force"
 
@@ -47,7 +49,7 @@ def words(report):
     ("keys", "found", "verdict"),
     [
         (WAITING, "scope-election-held", "NO PRIMARY"),
-        (HELD, "scope-election-held scope-no-members", "PRIMARY UNCERTAIN"),
+        (HELD, "scope-election-held scope-no-members -scope-may-be-new", "PRIMARY UNCERTAIN"),
         (ONLY_HOLD, "-scope-election-held -scope-no-keys", "no scope has keys yet"),
         (WAITING | LEADING, "", "healthy"),
         (WAITING | {"status": '{"optime":5}'}, "scope-no-leader", "NO PRIMARY"),
@@ -62,10 +64,54 @@ def test_a_hold_is_reported_with_its_commands_until_there_is_a_leader(well, keys
         assert (command in words(report)) == ("held" in found)
 
 
-def test_a_citus_group_is_named_in_the_command_and_its_parent_is_no_scope(well):
-    scopes = {MAIN: ONLY_HOLD, f"{MAIN}0/": WAITING | LEADING, f"{MAIN}1/": WAITING}
-    assert reading_of(scopes).held == (f"{MAIN}1/",)
+@pytest.mark.parametrize("keys", [HELD, WITHOUT_DATA], ids=["no server", "an empty server"])
+def test_the_command_that_frees_a_new_scope_is_a_note_and_never_the_fix(well, keys):
+    report = report_on(well, {MAIN: keys})
+    note = report.postgres.findings[-1]
+    assert (note.key, note.note) == ("scope-may-be-new", True)
+    assert (
+        "only if no server has its data, not even one that is down, run"
+        ' `eval "$(etcd-cluster etcdctl prod)" && etcdctl del /pg/main/initialize`'
+    ) in words(report)
+    assert FAILOVER in str(report.postgres.fix)
+    assert "etcdctl" not in str(report.postgres.fix)
+
+
+@pytest.mark.parametrize(
+    "sign",
+    [
+        {"initialize": "7589012345678901234"},
+        {"members/db-1": json.dumps(REPLICA | {"state": "stopped"})},
+        {"members/db-1": json.dumps(EMPTY | {"state": "initializing new cluster"})},
+        {"config": '{"ttl": 30}'},
+        {"status": '{"optime":9223372036854775807,"retain_slots":["db_1"]}'},
+    ],
+    ids=["a system ID", "a server with data", "a running initdb", "a config", "slots"],
+)
+def test_a_scope_with_a_sign_of_a_database_is_not_called_new(well, sign):
+    found = report_on(well, {MAIN: WITHOUT_DATA | sign}).postgres.findings
+    assert [each.key for each in found] == ["scope-election-held"]
+
+
+def test_a_prefix_that_a_shell_would_expand_is_in_no_command(well):
+    assert "etcdctl" not in words(report_on(well, {"/$(x)/": WITHOUT_DATA}))
+
+
+@pytest.mark.parametrize("parent", [HELD, ONLY_HOLD])
+def test_a_citus_group_is_named_in_the_command_and_its_parent_is_no_scope(well, parent):
+    scopes = {MAIN: parent, f"{MAIN}0/": WAITING | LEADING, f"{MAIN}1/": WAITING}
+    reading = reading_of(scopes)
+    assert [each.name for each in reading.scopes] == ["main/0", "main/1"]
+    assert reading.held == (f"{MAIN}1/",)
     assert f"`{FAILOVER} --group 1`" in words(report_on(well, scopes))
+
+
+def test_a_hold_above_another_scope_counts_only_if_it_has_members():
+    inner = {f"{MAIN}inner/": WAITING | LEADING}
+    reading = reading_of({MAIN: HELD, **inner})
+    assert ([each.name for each in reading.scopes], reading.held) == (["inner"], ())
+    assert reading_of({MAIN: WAITING, **inner}).held == (MAIN,)
+    assert reading_of({MAIN: HELD, f"{MAIN}app/": {"members/a": "x"}}).held == (MAIN,)
 
 
 def test_an_update_names_only_the_holds_that_remain_at_its_end():
