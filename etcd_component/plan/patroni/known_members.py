@@ -74,8 +74,8 @@ def compute_wait(
         longest=longest,
     )
     # A full database needs the restarts that apply a higher quota, so skip the wait for Patroni
-    # then. A removal still waits, because it comes after the restarts and frees no space.
-    needs_space = departure.change is not DepartureKind.REMOVAL and any(
+    # then. A removal and a new endpoint still wait, because they free no space.
+    needs_space = departure.change is DepartureKind.RESTART and any(
         s.is_full for s in seen.values()
     )
     if departure.delays_recovery or needs_space or not (usable and going & serving):

@@ -166,10 +166,11 @@ def test_a_full_database_hurries_a_restart_but_no_removal():
     assert waits(seconds=300) in announced(WITHOUT_FIRST, second=full)
 
 
-def test_a_higher_quota_hurries_a_new_address_only_if_the_database_is_full():
+def test_a_higher_quota_hurries_no_new_address():
     both = with_first(of_members(1, 2, 3, **MORE_QUOTA), node=node("10.10.10.99"))
-    assert waits(subject="the change of the endpoint of etcd-1") in announced(both)
-    assert waits() not in announced(both, second=replace(YOUNG, is_full=True))
+    wait = waits(subject="the change of the endpoint of etcd-1")
+    assert wait in announced(both)
+    assert wait in announced(both, second=replace(YOUNG, is_full=True))
 
 
 def test_a_removal_still_waits_after_a_recovery_in_the_same_update():
