@@ -58,6 +58,11 @@ class ClassifiedSteps:
         return bool(self.repaired or self.is_cure or self.restores_login)
 
     @property
+    def undeferred(self) -> tuple[str, ...]:
+        """The members that an update repairs or removes even if it defers its ordinary steps."""
+        return self.repaired
+
+    @property
     def has_ordinary(self) -> bool:
         """Whether any step may only run if each running Patroni keeps etcd."""
         return bool(self.stopping or self.changes_logins)
@@ -117,7 +122,7 @@ def classify(stack: StackPlan, plan: ClusterPlan) -> ClassifiedSteps:
 
 
 def recovers_cluster(stack: StackPlan, plan: ClusterPlan) -> bool:
-    """Return whether the update recovers the whole cluster, and so waits for no database server.
+    """Return whether the update recovers the whole cluster, whatever else it does.
 
     A restore that has not begun is such a recovery only if the cluster takes no writes. So is an
     update that gives up a restore and has another edit.
@@ -128,6 +133,11 @@ def recovers_cluster(stack: StackPlan, plan: ClusterPlan) -> bool:
     if seen is None or seen.write_obstacle:
         return True
     return bool(plan.previous.restoring) if plan.restore else seen.is_unread
+
+
+def only_recovers_cluster(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether the update only recovers the whole cluster, and so waits for no server."""
+    return recovers_cluster(stack, plan) and not classify(stack, plan).has_ordinary
 
 
 def is_certain(plan: ClusterPlan) -> bool:

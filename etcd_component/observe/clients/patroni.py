@@ -105,7 +105,8 @@ def _needs_keys(stack: StackPlan, plan: ClusterPlan) -> bool:
     if demotions.judges_edit(plan):
         return True
     if recovery.is_certain(plan):
-        return bool(plan.leaving)  # Reading the keys of a cluster that is down only takes time.
+        # Reading the keys of a cluster that is down only takes time.
+        return bool(plan.leaving) or recovery.classify(stack, plan).has_ordinary
     return bool(plan.may_recover or plan.departures or tokens.may_end(stack, plan))
 
 

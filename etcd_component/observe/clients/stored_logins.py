@@ -133,7 +133,7 @@ def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) 
 
 
 def _observe_cluster(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
-    if recovery.recovers_cluster(stack, plan):
+    if recovery.only_recovers_cluster(stack, plan):
         return LoginsView(skipped="a recovery waits for no database server")
     keys = stack.observed.patroni.get(plan.cluster.name)
     if keys is None:
@@ -147,7 +147,7 @@ def _observe_cluster(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
     clients = login_verdicts.patroni_clients(plan)
     bundles = {e.name: client_servers.recorded_bundle(plan, e) for e in plan.delivery.clients}
     working = {each.name: found for each in clients if (found := _working_bundle(plan, each))}
-    is_cure = recovery.ends_alarm(stack, plan)
+    is_cure = recovery.ends_alarm(stack, plan) and recovery.is_recovery(stack, plan)
     seen = LoginsView(keys.reading, down, is_cure, bundles | working, frozenset(working))
     seen = replace(seen, prefixes={each.name: each.permission.key for each in clients})
     return replace(seen, reports=collect_reports(plan, seen, clients, make_visitor(seen)))

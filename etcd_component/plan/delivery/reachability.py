@@ -33,7 +33,9 @@ REMOVAL = "removal"
 
 def find_guarded_removal(stack: StackPlan, plan: ClusterPlan) -> Departure | None:
     """Return the removal of voters that must be checked from Patroni's `hosts` first, or None."""
-    if recovery.recovers_cluster(stack, plan) or not login_verdicts.patroni_clients(plan):
+    if plan.unfinished_destroy:
+        return None  # The members then leave in a step, before the check could run.
+    if recovery.only_recovers_cluster(stack, plan) or not login_verdicts.patroni_clients(plan):
         return None
     removals = (each for each in plan.departures if each.change is DepartureKind.REMOVAL)
     return next((each for each in removals if any(map(stack.run.may_update, each.going))), None)

@@ -33,6 +33,8 @@ class Deferral:
     """
     problem: Message
     """The error with which the update ends."""
+    rejoining: frozenset[str] = frozenset()
+    """Those of `serving` that rejoin to end the alarm CORRUPT. Only their restart stays pending."""
 
 
 @dataclass(frozen=True, slots=True)

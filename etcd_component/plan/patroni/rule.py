@@ -80,11 +80,11 @@ def find_deferral(stack: StackPlan, plan: ClusterPlan) -> Deferral | None:
     )
     # With `--target` or `--exclude`, remove no member here, because only the engine knows which
     # deletions those options allow.
-    repairs = recovery.classify(stack, plan).repaired
+    repairs = recovery.classify(stack, plan).undeferred
     leaving = [e.name for e in plan.leaving if e.name in repairs and not stack.run.is_limited]
     serving = tokens.serving_voters(stack, plan, recovery.not_serving(stack, plan))
     problem = Message.refusal(plan.place, text, _ways_out(stack, plan, found))
-    return Deferral(serving, tuple(leaving), problem)
+    return Deferral(serving, tuple(leaving), problem, serving.intersection(repairs))
 
 
 def warnings(stack: StackPlan) -> Iterator[Message]:
@@ -148,7 +148,7 @@ def _describe_urgent_work(stack: StackPlan, plan: ClusterPlan) -> str:
         return ""
     renewed = stored_logins.renewed_clients(stack, plan)
     work = {
-        "the repair or removal of": steps.repaired,
+        "the repair or removal of": steps.undeferred,
         "a new certificate for": [*renewed, *(["the stack"] if steps.restores_login else [])],
     }
     return join_words([f"{what} {join_words(names)}" for what, names in work.items() if names])

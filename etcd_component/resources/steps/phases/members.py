@@ -44,11 +44,13 @@ def change_members(
     With `plan.deferral`, the update only repairs the cluster, because its other steps would
     invalidate the auth token of a Patroni that cannot log in again. The steps of the voters that
     still serve clients then wait for a barrier, which fails the update once the repairs and
-    `certified` are done.
+    `certified` are done. Only the rejoin of such a voter comes first, if it may end an alarm.
     """
     plan, instances = context.plan, nodes.instances
     serving = plan.deferral.serving if plan.deferral else ()
+    rejoining = plan.deferral.rejoining if plan.deferral else ()
     immediate = {name: each for name, each in instances.items() if name not in serving}
+    joining = {name: e for name, e in instances.items() if name in immediate or name in rejoining}
     earlier = [*nodes.removals, *restored]
 
     moves = move.register(context, immediate, earlier)
@@ -56,7 +58,7 @@ def change_members(
         member.remove(instances, each, "lost", [*earlier, *moves]) for each in plan.lost_removals
     ]
     steps = [*moves, *lost, *leader_zone.configure(plan, instances.values())]
-    joins, rollouts = _join_and_roll_out(context, nodes, immediate, restored, after=steps)
+    joins, rollouts = _join_and_roll_out(context, nodes, joining, immediate, restored, steps)
     steps += [*joins.values(), *rollouts.values()]
 
     if plan.deferral:
@@ -65,7 +67,10 @@ def change_members(
         repairs = [*earlier, *steps, *installed, *certified]
         steps.append(deferral.barrier(context, plan.deferral, repairs))
         steps += move.register(context, deferred, [*earlier, *steps])
-        late_joins, late_rollouts = _join_and_roll_out(context, nodes, deferred, restored, steps)
+        late = {name: each for name, each in deferred.items() if name not in joining}
+        late_joins, late_rollouts = _join_and_roll_out(
+            context, nodes, late, deferred, restored, steps
+        )
         steps += [*late_joins.values(), *late_rollouts.values()]
         joins, rollouts = joins | late_joins, rollouts | late_rollouts
 
@@ -80,16 +85,17 @@ def change_members(
 def _join_and_roll_out(
     context: ClusterContext,
     nodes: PreparedNodes,
+    joining: Mapping[str, Instance],
     instances: Mapping[str, Instance],
     restored: Sequence[pulumi.Resource],
     after: Sequence[pulumi.Resource],
 ) -> tuple[dict[str, StepCommand], dict[str, StepCommand]]:
-    """Return the joins and the rollouts of `instances`, each by instance name."""
+    """Return the joins of `joining` and the rollouts of `instances`, each by instance name."""
     earlier = [*nodes.removals, *restored, *after]
     if context.plan.adopting:
-        joins = _adopt(context, nodes, instances, earlier)
+        joins = _adopt(context, nodes, joining, earlier)
     else:
-        joins = _join(context, instances, nodes.bootstrap, earlier)
+        joins = _join(context, joining, nodes.bootstrap, earlier)
     joined = [*nodes.removals, *after, *joins.values()]
     return joins, _roll_out(context, instances, restored, joined)
 

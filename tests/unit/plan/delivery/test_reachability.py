@@ -22,6 +22,7 @@ from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation
 from etcd_component.resources.review.login_correction import correct_logins
 from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import Probe, ProbeFailure, StoredLogin
 from etcd_component.state.records.pki import CertificateRecord
 from etcd_component.state.records.stack import ResourceRecord
@@ -380,7 +381,7 @@ def test_the_review_of_an_update_without_a_change_visits_no_server(world, is_pre
     assert (review(edit(), is_preview=is_preview), world.visits) == ([], [])
 
 
-def test_only_a_plain_removal_beside_a_patroni_with_hosts_is_guarded():
+def test_only_an_ordinary_removal_beside_a_patroni_with_hosts_is_guarded():
     def is_guarded(stack):
         return bool(find_guarded_removal(stack, *stack.clusters))
 
@@ -389,7 +390,10 @@ def test_only_a_plain_removal_beside_a_patroni_with_hosts_is_guarded():
     assert not is_guarded(edit(last={"lost": True}))
     assert not is_guarded(EDITS["change of the endpoint"][0]())
     assert not is_guarded(of_members(1, 2, clients=(replace(CLIENT, delivery=None),)))
-    assert not is_guarded(with_plan(removal, restore=restore(survivor="etcd-1")))
+    recovering = with_plan(removal, restore=restore(survivor="etcd-1"))
+    assert is_guarded(recovering)
+    down = PatroniView(ScopesReading(), down=frozenset({"etcd-3"}))
+    assert not is_guarded(having_seen(recovering, patroni={"etcd": down}))
     assert not is_guarded(with_plan(removal, unfinished_destroy=UnfinishedDestroy((), ())))
     assert not is_guarded(in_run(removal, is_update=False))
 

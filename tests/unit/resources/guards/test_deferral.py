@@ -11,17 +11,17 @@ from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.resources.engine import run
 from etcd_component.resources.review.result import ReviewedClusters, ReviewResult
 from etcd_component.state.last_update import parse
+from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import FAILED, Recording, cluster, record
 from tests.unit.helpers.state.half_done import exported
 
 
-def deferred(model, serving, leaving=(), **options):
+def deferred(model, serving, leaving=(), rejoining=(), **options):
     """Return the Commands that an update of five members registers before it fails."""
     before, recording = parse(exported(cluster(5))), Recording()
-    deferral = Deferral(
-        frozenset(serving), leaving, Message.refusal("cluster etcd", "Patroni is unsafe")
-    )
+    problem = Message.refusal("cluster etcd", "Patroni is unsafe")
+    deferral = Deferral(frozenset(serving), leaving, problem, frozenset(rejoining))
     plan = replace(*stack_plan_of(before, model).clusters, deferral=deferral)
     with pytest.raises(pulumi.RunError, match="Patroni is unsafe"):
         record(
@@ -43,6 +43,12 @@ def test_only_the_members_that_do_not_serve_are_started_or_removed():
     assert {"etcd-1-config", "etcd-3-member", "etcd-3-rollout", "etcd-5-lost"} <= names
     assert not names & {f"etcd-{n}-{step}" for n in (1, 2, 4) for step in ("member", "rollout")}
     assert all(name.split("-")[1].isdigit() for name in names), "no step changes a user"
+
+
+def test_a_serving_voter_rejoins_under_an_alarm_and_none_restarts():
+    model = with_instance(cluster(5, election_timeout=2000), 2, rejoin=1)
+    names = deferred(model, {each.name for each in model.instances}, rejoining={"etcd-2"})
+    assert [name for name in names if name.endswith(("-member", "-rollout"))] == ["etcd-2-member"]
 
 
 @pytest.mark.parametrize("state", [{}, {"etcd-1-config": FAILED}])
