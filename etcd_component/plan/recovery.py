@@ -9,7 +9,10 @@ A recovery does one of these:
 - It finishes or undoes a begun restore or destroy.
 
 The definition applies to steps, and not to whole updates, so an ordinary edit beside a recovery
-stays ordinary. It rests on what was observed. The order of resources must not, and so uses
+stays ordinary. A cure excuses only the steps that it needs: its own, and those of a half-done edit
+from which it cannot be divided. Undoing the other edits therefore opens the cure.
+
+The definition rests on what was observed. The order of resources must not, and so uses
 `ClusterPlan.may_recover`, which needs only the edit.
 
 The refusals that protect secrets and the state stop a whole update. They ask `is_exempt`, or
@@ -25,7 +28,7 @@ from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import logins
 from etcd_component.plan.pki.certificates import ends_within
-from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
+from etcd_component.plan.types import ClusterPlan, MemberPlan, StackPlan, names_of
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
 
@@ -39,11 +42,16 @@ class ClassifiedSteps:
     """What an update does to a running cluster, divided into recovery and ordinary steps."""
 
     repaired: tuple[str, ...] = ()
-    """The members that do not serve, and that the update starts, rejoins, moves or removes."""
-    is_cure: bool = False
-    """Whether the update brings back a cluster that serves no client or takes no writes.
+    """The members that do not serve, and that the update starts, rejoins, moves or removes.
 
-    Its restarts of serving voters are then part of the recovery.
+    Under the alarm CORRUPT, a member that rejoins counts even if it serves.
+    """
+    leaving_learners: tuple[str, ...] = ()
+    """The learners that leave. That is no recovery, and takes nothing from Patroni either."""
+    is_cure: bool = False
+    """Whether the update brings back service or writes, and needs steps of serving voters for that.
+
+    Such an update cannot defer those steps.
     """
     restores_login: bool = False
     """Whether the stack's own login or certificate fails, and the update replaces it."""
@@ -60,7 +68,7 @@ class ClassifiedSteps:
     @property
     def undeferred(self) -> tuple[str, ...]:
         """The members that an update repairs or removes even if it defers its ordinary steps."""
-        return self.repaired
+        return tuple(sorted({*self.repaired, *self.leaving_learners}))
 
     @property
     def has_ordinary(self) -> bool:
@@ -101,22 +109,24 @@ def classify(stack: StackPlan, plan: ClusterPlan) -> ClassifiedSteps:
     """Divide the steps of an update by what was observed. Unobserved voters count as serving."""
     seen = _view(stack, plan)
     down = not_serving(stack, plan)
-    stopping = tokens.stopping_voters(stack, plan, down)
-    is_whole = recovers_cluster(stack, plan)
-    is_cure = is_whole or ends_alarm(stack, plan)
-    if is_whole and seen.is_unread:
-        stopping = []
-    elif is_cure:
-        others = {*names_of(plan.leaving), *replaced_members(stack)}
-        stopping = [name for name in stopping if name in others]
-    elif not seen.is_unread:
+    stopping = {*tokens.stopping_voters(stack, plan, down)}
+    if not seen.is_unread:
         # While the keys cannot be read, a repair may be what makes a running voter usable again.
-        stopping = sorted({*stopping, *tokens.repaired_voters(stack, plan, down)})
+        stopping.update(tokens.repaired_voters(stack, plan, down))
+    rejoining = plan.rejoining if _may_have_alarm(seen, CORRUPT) else []
+    # A rejoin is a repair, which can run ahead of the other steps, except for these.
+    early = stopping & {*names_of(plan.moving), *replaced_members(stack)}
+    is_cure = recovers_cluster(stack, plan) or _ends_nospace(seen) or bool(rejoining and early)
+    if is_cure:
+        excused = [each for each in plan.members.values() if _cure_stops(stack, plan, each)]
+    else:
+        excused = [each for each in rejoining if not (each.restarts or each.repeats_rollout)]
     return ClassifiedSteps(
-        repaired=tuple(tokens.repaired_members(stack, plan, down)),
+        repaired=tuple(sorted({*tokens.repaired_members(stack, plan, down), *names_of(rejoining)})),
+        leaving_learners=tuple(tokens.leaving_learners(stack, plan)),
         is_cure=is_cure,
         restores_login=_restores_login(plan, seen),
-        stopping=tuple(stopping),
+        stopping=tuple(sorted(stopping.difference(names_of(excused)))),
         changes_logins=_changes_logins(stack, plan, is_cure=is_cure),
     )
 
@@ -161,8 +171,7 @@ def ends_alarm(stack: StackPlan, plan: ClusterPlan) -> bool:
     If the alarms could not be read, any alarm is assumed.
     """
     seen = _view(stack, plan)
-    cures = {NOSPACE: seen.raises_quota, CORRUPT: bool(plan.rejoining)}
-    return any(cures.get(kind) for kind in (cures if seen.alarms is None else seen.alarms))
+    return _ends_nospace(seen) or bool(plan.rejoining and _may_have_alarm(seen, CORRUPT))
 
 
 def not_serving(stack: StackPlan, plan: ClusterPlan) -> frozenset[str]:
@@ -185,6 +194,36 @@ def is_access_edit(plan: ClusterPlan, *, except_root: bool = False) -> bool:
         needs.discard(table.ROOT_PASSWORD)
     # A destroy has deleted the records with which an edit could be told from its own undoing.
     return bool(needs) and not (plan.unfinished_destroy or logins.finishes_edit(plan))
+
+
+def _ends_nospace(seen: PatroniView) -> bool:
+    return seen.raises_quota and _may_have_alarm(seen, NOSPACE)
+
+
+def _may_have_alarm(seen: PatroniView, kind: str) -> bool:
+    return seen.alarms is None or kind in seen.alarms
+
+
+def _cure_stops(stack: StackPlan, plan: ClusterPlan, member: MemberPlan) -> bool:
+    """Return whether a cure stops a member as it would even without the update's new edits.
+
+    A restart loads all new files at once. So a setting or a version adds no step for a member that
+    the cure restarts anyway.
+    """
+    seen = _view(stack, plan)
+    if member.name in replaced_members(stack):
+        return False
+    if member.move and member.move.begins:
+        # A half-done move may need a correction. And if no member was reached, the new address may
+        # be the only way to this one.
+        former = plan.previous.instance(member.name).move
+        is_unreached = seen.is_unread and recovers_cluster(stack, plan)
+        return former.count != former.announced or is_unreached
+    restarts_all = plan.restore or plan.pki.expired_ca or plan.unfinished_destroy
+    gets_quota = member.raises_quota and _ends_nospace(seen)
+    is_half_done = member.repeats_rollout or member.is_moving
+    is_edited = member.starts_early or (member.restarts and tokens.can_take_back(plan))
+    return bool(restarts_all or gets_quota or is_half_done or not is_edited)
 
 
 def _must_go_on(stack: StackPlan, plan: ClusterPlan) -> bool:
@@ -233,10 +272,12 @@ def _changes_logins(stack: StackPlan, plan: ClusterPlan, *, is_cure: bool) -> bo
         return False
     seen = _view(stack, plan)
     is_edit = is_access_edit(plan, except_root=seen.has_new_root_password)
-    # These steps end all tokens anyway, so only an edit that takes access away adds a risk.
-    if is_cure or seen.has_new_root_password or Operation.CREATE in plan.previous.under_way:
+    # These steps write the users anyway, so only an edit that takes access away adds a risk.
+    writes_users = (is_cure and plan.restore) or plan.unfinished_destroy
+    if writes_users or seen.has_new_root_password or Operation.CREATE in plan.previous.under_way:
         return is_edit
-    return is_edit or tokens.changes_users(stack, plan)
+    changes = tokens.begins_user_change if is_cure else tokens.changes_users
+    return is_edit or changes(stack, plan)
 
 
 def _restores_login(plan: ClusterPlan, seen: PatroniView) -> bool:

@@ -15,6 +15,7 @@ from etcd_component.render import crl
 from tests.live.delivery_story import Story
 from tests.live.patroni_pair import (
     client_with_hosts,
+    leader_and_replica,
     pair,
     same_primary,
     start_as_installed,
@@ -214,6 +215,58 @@ def test_an_unsafe_login_holds_up_the_restarts_but_no_repair(story, connect):
         assert "Patroni on" in words(said(stack.up()))
         assert process(pair.lab, 11) != before[1]
         assert stack.patient.status().status == 0
+
+
+def test_a_higher_quota_passes_once_the_edit_beside_it_is_undone(story, connect):
+    stack, pair = story.stack, story.pair
+    story.up(etcd_quota="16MiB")
+    _, replica = leader_and_replica(pair)
+    with same_primary(pair):
+        with pytest.raises(ApiError, match="space exceeded"):
+            fill(connect(stack).access(), 40)
+        pair.run_on(replica, "systemctl stop ssh")
+        stack.edit(etcd_quota="1GiB")
+        cure, before = stack.config, processes(pair.lab, 3)
+        clients = cure["inventory"]["etcd"]["vars"]["etcd_clients"]
+        stack.edit(etcd_clients=clients | {"app": {"kind": "generic", "prefix": "/app/"}})
+        assert_refused(said(up(stack)), "To run the recovery first, undo all other changes")
+        assert processes(pair.lab, 3) == before
+
+        stack.write(cure)
+        stack.up()
+        assert not connect(stack)("alarm", "list").strip()
+        pair.run_on(replica, "systemctl start ssh")
+
+
+def raise_corruption_alarm(etcdctl, name):
+    alarm = {"memberID": str(etcdctl.members()[name]["ID"]), "alarm": "CORRUPT"}
+    member, *_ = etcdctl.access().sessions()
+    member.log_in()
+    member.call("maintenance/alarm", {"action": "ACTIVATE", **alarm})
+    member.close()
+
+
+@pytest.mark.parametrize("is_half_done", [False, True])
+def test_a_rejoin_ends_the_alarm_without_the_restarts_beside_it(story, connect, is_half_done):
+    stack, pair = story.stack, story.pair
+    if is_half_done:
+        restart_first_member_only(stack)
+    point_at_another_etcd(story, pair.leader)
+    before, etcdctl = processes(pair.lab, 2), connect(stack)
+    raise_corruption_alarm(etcdctl, "etcd-3")
+    set_host(stack, 2, etcd_rejoin=1)
+    if is_half_done:
+        assert_refused(said(up(stack)), "this update fails after the repair or removal of etcd-3")
+    else:
+        cure = stack.config
+        stack.edit(etcd_snapshot_count=20000)
+        assert_refused(said(up(stack)), "keep your edit of the host of etcd-3, undo all other")
+        stack.write(cure)
+        # Patroni's wrong login may cost the primary under the alarm, which a recovery only reports.
+        stack.up()
+    assert processes(pair.lab, 2) == before
+    assert not etcdctl("alarm", "list").strip()
+    etcdctl.assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
 
 
 def test_a_learner_is_repaired_alone_and_holds_up_no_restart(story):

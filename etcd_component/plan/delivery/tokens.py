@@ -9,7 +9,7 @@ from collections.abc import Collection
 from etcd_component.model import resource_names
 from etcd_component.plan.access.users import is_half_applied
 from etcd_component.plan.engine.replace_option import replaced_members, replaced_resources
-from etcd_component.plan.patroni.logins import edits_users
+from etcd_component.plan.patroni.logins import edits_users, finishes_edit
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan, names_of
 from etcd_component.state.records.machine import Counters
 
@@ -55,16 +55,25 @@ def serving_voters(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -
 
 
 def repaired_members(stack: StackPlan, plan: ClusterPlan, down: Collection[str]) -> list[str]:
-    """Return the members that serve no client, and that the update starts, rejoins or removes."""
+    """Return the members that serve no client, and that the update starts, rejoins or removes.
+
+    A learner that leaves is not among them, unless it is marked as lost.
+    """
     named = {
         *names_of(each for each in plan.staying if each.rejoins or _is_repaired(plan, each)),
-        *_removed_members(plan),
+        *_removed_members(plan).difference(leaving_learners(stack, plan)),
     }
     # A changed setting restarts a learner too, which is no repair. So count only members that are
     # down, or that the edit repairs, rejoins or removes.
     return sorted(
         (_disrupted_members(stack, plan) - serving_voters(stack, plan, down)) & {*down, *named}
     )
+
+
+def leaving_learners(stack: StackPlan, plan: ClusterPlan) -> list[str]:
+    """Return the learners that the update removes because they are no longer declared."""
+    names = filter(stack.run.may_update, names_of(plan.leaving))
+    return [name for name in names if plan.previous.instance(name).is_learner]
 
 
 def can_take_back(plan: ClusterPlan) -> bool:
@@ -160,9 +169,14 @@ def changes_users(stack: StackPlan, plan: ClusterPlan) -> bool:
     Each change invalidates all signed tokens. With a simple token, a request that overlaps the
     change fails with `revision of auth store is old`, which also makes Patroni log in again.
     """
+    return edits_users(plan) or is_half_applied(plan.previous) or _replaces_user(stack, plan)
+
+
+def begins_user_change(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether `changes_users` holds for a change that no earlier update has begun."""
+    return (edits_users(plan) and not finishes_edit(plan)) or _replaces_user(stack, plan)
+
+
+def _replaces_user(stack: StackPlan, plan: ClusterPlan) -> bool:
     steps = f"{plan.cluster.name}-user-", f"{plan.cluster.name}-role-"
-    return (
-        edits_users(plan)
-        or is_half_applied(plan.previous)
-        or any(each.name.startswith(steps) for each in replaced_resources(stack))
-    )
+    return any(each.name.startswith(steps) for each in replaced_resources(stack))

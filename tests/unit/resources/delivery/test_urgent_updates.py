@@ -79,7 +79,9 @@ def with_learner(**changes):
 def test_the_removal_or_repair_of_a_learner_is_never_held(world, changes):
     world.program = {"is_foreign": True}
     assert (review(with_learner(**changes)), world.visits) == ([], [])
-    assert deferral(half_done(with_learner(**changes, **RESTART))).serving == {"etcd-1", "etcd-2"}
+    deferred = deferral(half_done(with_learner(**changes, **RESTART)))
+    assert deferred.serving == {"etcd-1", "etcd-2"}
+    assert deferred.leaving == (("etcd-3",) if "size" in changes else ())
 
 
 def test_the_restart_of_a_learner_is_no_repair(world):
@@ -106,6 +108,11 @@ def test_a_cure_goes_on_when_its_time_is_over(world, monkeypatch):
         (QUOTA, {"NOSPACE"}, LEFT),
         (QUOTA, None, LEFT),
         ({"last": {"rejoin": 1}}, {"CORRUPT"}, LEFT),
+        ({"last": {"rejoin": 1}, **RESTART}, {"CORRUPT"}, REFUSED),
+        ({"last": {"rejoin": 1}, **RESTART}, None, REFUSED),
+        ({"size": 2, **QUOTA}, {"NOSPACE"}, REFUSED),
+        ({"users": SIGNED["users"], **QUOTA}, {"NOSPACE"}, REFUSED),
+        ({"clients": (replace(CLIENT, password="new"),), **QUOTA}, {"NOSPACE"}, REFUSED),
         (QUOTA, (), REFUSED),
         (QUOTA, {"CORRUPT"}, REFUSED),
         (RESTART, {"NOSPACE"}, REFUSED),
@@ -116,6 +123,13 @@ def test_a_cure_goes_on_when_its_time_is_over(world, monkeypatch):
 def test_an_alarm_waives_the_refusal_only_for_its_cure(world, changes, alarms, result):
     world.program, world.keys = {"is_foreign": True}, replace(world.keys, alarms=alarms)
     assert review(edit(**changes)) == result
+
+
+def test_a_half_done_rollout_rejoins_a_corrupt_member_and_defers_the_restarts(world):
+    world.program, world.keys = {"is_foreign": True}, replace(world.keys, alarms={"CORRUPT"})
+    stack = half_done(edit(**RESTART, last={"rejoin": 1}))
+    assert review(stack) == []
+    assert (len(deferral(stack).serving), deferral(stack).rejoining) == (3, {"etcd-3"})
 
 
 @pytest.mark.parametrize(
@@ -279,7 +293,9 @@ def test_an_interrupted_rollout_ends_no_alarm_if_the_members_have_their_quota(
     quota = model().settings.quota_bytes
     members = [ObservedMember("etcd-1", quota=quota - each) for each in lacking]
     monkeypatch.setattr(unreachable, "_query_members", lambda *_: members)
-    assert review(with_rollout(edit(**RESTART), is_current=False)) == result
+    stack = with_rollout(edit(**RESTART), is_current=False)
+    pending = {n: replace(e, repeats_rollout=True) for n, e in stack.clusters[0].members.items()}
+    assert review(with_plan(stack, members=pending)) == result
 
 
 def with_other_port():
@@ -438,12 +454,15 @@ def test_an_unsafe_login_does_not_keep_the_stack_from_getting_its_own_back(world
     assert review(edit(**by_hand, **RESTART)) == REFUSED
 
 
-@pytest.mark.parametrize("changes", [RESTART, {"size": 2}, {"users": SIGNED["users"]}])
-def test_an_edit_beside_a_restore_that_is_given_up_stays_ordinary(world, changes):
+@pytest.mark.parametrize(
+    ("changes", "without_quorum"),
+    [(RESTART, UNREAD), ({"users": SIGNED["users"]}, UNREAD), ({"size": 2}, UNCHECKED)],
+)
+def test_an_edit_beside_a_restore_that_is_given_up_stays_ordinary(world, changes, without_quorum):
     world.program, stack = {"is_foreign": True}, with_plan(edit(**changes), abandoned_restore=1)
     assert review(stack) == REFUSED
     world.keys, world.down = NO_KEYS, {"etcd-2", "etcd-3"}
-    assert review(stack) == UNCHECKED
+    assert review(stack) == without_quorum
 
 
 def test_a_manual_edit_of_the_only_voter_counts_for_a_patroni_without_hosts(world, monkeypatch):
