@@ -1,0 +1,204 @@
+"""Each command that can take etcd away from Patroni, in each situation of the cluster.
+
+The commands run from their entry points. Only etcd's answers and the database servers are fakes.
+"""
+
+from dataclasses import dataclass, replace
+from functools import cache
+
+import pytest
+
+from etcd_component.cli.commands import destroy
+from etcd_component.model import Restore, User
+from etcd_component.observe import edit
+from etcd_component.observe.clients import stored_logins
+from etcd_component.observe.connections import logins, sudo_settings
+from etcd_component.observe.nodes import dependent_units
+from etcd_component.plan.checks import CheckStage, run_stages
+from etcd_component.render.client_files import ClientBundle
+from etcd_component.render.delivery import request
+from etcd_component.render.desired_state import cluster_document
+from etcd_component.resources.review import observation
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
+from etcd_component.shared.protocol.delivery import LOOK
+from etcd_component.state.records.pki import CertificateRecord
+from etcd_component.status.collect import access, desired, leaders, nodes, servers, stored_scopes
+from etcd_component.status.collect.scopes import ScopeReader
+from tests.unit.cli.fake_nodes import Nodes
+from tests.unit.cli.stacks import run, state_of
+from tests.unit.helpers.agent_calls import answer_calls
+from tests.unit.helpers.clients.firewalls import FirewalledWorld
+from tests.unit.helpers.clients.simulated_servers import HOSTS, PREFIX, PRIMARY, REPLICA
+from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.recording import node, recorded
+from tests.unit.resources.delivery.logins import CLIENT, RESTART, model, state
+
+# `restart` and `defrag` are those of the only voter. `removal` takes one of three voters away,
+# `move` gives two of three a new address, and `logins` adds a user.
+TABLE = """
+situation         restart  removal  move     logins   restore  deletion destroy  defrag
+running           refused  -        refused  -        refused  refused  refused  refused
+paused            -        -        -        -        -        -        -        -
+failsafe          -        -        -        -        refused  refused  refused  -
+late              -        -        -        -        -        -        -        refused
+only_replicas     -        -        -        -        -        refused  refused  refused
+unreadable_keys   refused  refused  refused  refused  refused  refused  -        refused
+undeclared_unread refused  refused  refused  refused  refused  refused  -        -
+no_quorum         refused  refused  -        refused  -        -        -        refused
+alarm             refused  -        refused  -        -        refused  -        -
+silent_server     refused  refused  refused  refused  refused  refused  refused  refused
+unlisted_primary  refused  -        refused  -        refused  refused  refused  refused
+unlisted_replica  refused  -        refused  -        refused  refused  refused  refused
+accepted          -        -        -        -        -        -        -        -
+"""
+
+
+def patroni(*names, leader=PRIMARY, is_paused=False, lease_age=1, **fields):
+    members = tuple(
+        Server(each, each == leader, is_paused=is_paused, hosts=(each,), lease_age=lease_age)
+        for each in names or (PRIMARY, REPLICA)
+    )
+    return Scope(PREFIX, servers=members, leader=leader, is_paused=is_paused, name="main", **fields)
+
+
+def listing(*addresses):
+    return (replace(CLIENT, delivery=replace(HOSTS, servers=tuple(map(node, addresses)))),)
+
+
+@dataclass(frozen=True)
+class Situation:
+    scope: Scope = patroni()  # noqa: RUF009 - it is frozen
+    error: str = ""
+    has_quorum: bool = True
+    alarms: tuple = ()
+    silent: tuple = ()
+    clients: tuple = (CLIENT,)
+    accepted: tuple = ()
+
+
+SITUATIONS = {
+    "running": Situation(),
+    "paused": Situation(patroni(is_paused=True)),
+    "failsafe": Situation(patroni(is_failsafe=True)),
+    "late": Situation(patroni(PRIMARY, lease_age=14)),
+    "only_replicas": Situation(patroni(leader="")),
+    "unreadable_keys": Situation(error="wrong password"),
+    "undeclared_unread": Situation(error="wrong password", clients=()),
+    "no_quorum": Situation(error="no leader", has_quorum=False),
+    "alarm": Situation(alarms=("NOSPACE",)),
+    "silent_server": Situation(silent=(PRIMARY,)),
+    "unlisted_primary": Situation(clients=listing(REPLICA)),
+    "unlisted_replica": Situation(clients=listing(PRIMARY)),
+    "accepted": Situation(silent=(PRIMARY,), accepted=("main",)),
+}
+
+
+@cache
+def exported(size, **settings):
+    return state_of(recorded(model(size, **settings)))
+
+
+class Commands:
+    """Each public method runs a command, and returns whether it was refused."""
+
+    def __init__(self, situation, monkeypatch):
+        self._situation, self._patch = situation, monkeypatch.setattr
+        self._settings = {
+            "clients": situation.clients,
+            "accept_demotion": situation.accepted,
+            "safeguard": False,
+        }
+        self._nodes = Nodes(1)
+        answer_calls(monkeypatch, self._nodes.run_agent)
+        self._fake_etcd()
+        self._fake_machines()
+
+    def restart(self):
+        return self._update(1, model(1, **self._settings, **RESTART))
+
+    def removal(self):
+        return self._update(3, model(2, **self._settings))
+
+    def move(self):
+        moved = model(3, **self._settings)
+        for seq in (1, 2):
+            moved = with_instance(moved, seq, node=node(f"10.10.10.2{seq}"))
+        return self._update(3, moved)
+
+    def logins(self):
+        return self._update(3, model(3, **self._settings, users=(User("app", ()),)))
+
+    def restore(self):
+        return self._update(3, model(3, **self._settings, restore=Restore(1, "latest")))
+
+    def deletion(self):
+        return self._update(3)
+
+    def destroy(self):
+        self._patch(destroy, "pulumi", lambda *_, **__: 0)
+        return bool(run("destroy", "test", "--yes", state=exported(3, **self._settings))[0])
+
+    def defrag(self):
+        stored = exported(1, **self._settings)
+        (formed,) = desired.read(stored["deployment"], "test")
+        bundle = ClientBundle("etcd", "main", "patroni", PREFIX, (), "old", "ca", "a1", "key")
+        hosted = tuple(
+            servers.HostedClient(each, request(bundle, each.delivery, LOOK))
+            for each in self._situation.clients
+        )
+        self._patch(desired, "read", lambda *_: [replace(formed, hosted=hosted)])
+        self._nodes.has_alarm = bool(self._situation.alarms)
+        run("defrag", "test", state=stored)
+        return not self._nodes.defragmented
+
+    def _update(self, size, *models):
+        stack = edit.observe(stack_plan_of(state(size=size, **self._settings), *models))
+        stack = observation.try_patroni_logins(stack)
+        refusals = run_stages(stack, CheckStage.EDIT, CheckStage.STORED_LOGINS).refusals
+        assert all("demotion" in str(each) for each in refusals), refusals
+        return bool(refusals)
+
+    def _fake_etcd(self):
+        seen = self._situation
+        reading = ScopesReading(error=seen.error) if seen.error else ScopesReading((seen.scope,))
+        voter = ObservedMember(error="", reached=True, healthy=seen.has_quorum)
+        users = access.parse_declared(cluster_document(model(**self._settings)))
+        answers = {
+            "read": lambda *_, **__: reading,
+            "alarms": lambda _: {*seen.alarms},
+            "can_log_in": lambda _: True,
+            "accepts": lambda *_: True,
+            "fetch_users_and_roles": lambda _: users,
+            "query_voters": lambda own: ({e.name: voter for e in own._cluster.members}, set()),
+        }
+        for name, answer in answers.items():
+            self._patch(ScopeReader, name, answer)
+        self._patch(leaders, "read_again", lambda *_, **__: (reading, ()))
+        on_disk = ScopesReading((seen.scope,), is_stale=True)
+        self._patch(stored_scopes, "read_from", lambda *_: on_disk)
+        # The mocks export no private keys.
+        self._patch(CertificateRecord, "identity", property(lambda own: (own.pem, own.pem)))
+
+    def _fake_machines(self):
+        world = FirewalledWorld()
+        for address in self._situation.silent:
+            world.machines[address].is_down = True
+        for module in (stored_logins, servers):
+            self._patch(module, "visit", lambda login, asked, *_: world.visit(login, asked))
+        self._patch(sudo_settings, "observe_servers", lambda stack: stack)
+        self._patch(edit.installed_instances, "observe", lambda _: {})
+        self._patch(nodes, "inspect", lambda *_, **__: "no answer")
+        self._patch(dependent_units, "facts_of", lambda *_: None)
+        self._patch(logins, "problem", lambda _: "")
+
+
+(_, *COMMANDS), *ROWS = (line.split() for line in TABLE.strip().splitlines())
+
+
+@pytest.mark.parametrize(("name", "expected"), [pytest.param(a, b, id=a) for a, *b in ROWS])
+def test_each_command_in_each_situation(name, expected, monkeypatch):
+    commands = Commands(SITUATIONS[name], monkeypatch)
+    found = {each: "refused" if getattr(commands, each)() else "-" for each in COMMANDS}
+    assert found == dict(zip(COMMANDS, expected, strict=True))
