@@ -14,6 +14,7 @@ from dataclasses import asdict, replace
 
 from etcd_component.guest.delivery import Visit
 from etcd_component.guest.patroni import stored_logins
+from etcd_component.guest.system import network
 from etcd_component.shared.io import crashes
 from etcd_component.shared.io.output import Refusal, print_json
 from etcd_component.shared.protocol.delivery import (
@@ -56,11 +57,12 @@ def serve(requests: Sequence[DeliveryRequest]) -> list[DeliveryReport]:
 
 def _serve_one(request: DeliveryRequest, siblings: set[str]) -> DeliveryReport:
     logins: tuple[StoredLogin, ...] = ()
+    own_hosts = tuple(filter(network.is_own, request.unmatched_hosts))
     visit = None
     try:
         logins = tuple(stored_logins.probe_all(request))
         visit = Visit(request, siblings)
-        return replace(visit.run(), stored_logins=logins)
+        return replace(visit.run(), stored_logins=logins, own_hosts=own_hosts)
     except Refusal as refusal:
         problem = str(refusal)
     except OSError as error:
@@ -68,4 +70,6 @@ def _serve_one(request: DeliveryRequest, siblings: set[str]) -> DeliveryReport:
         problem += ". Fix: correct that there, and update again"
     except Exception as error:  # noqa: BLE001 - its text may quote a password
         problem = crashes.describe(error)
-    return DeliveryReport(request.client, problem, stored_logins=logins, is_cut_short=bool(visit))
+    return DeliveryReport(
+        request.client, problem, stored_logins=logins, own_hosts=own_hosts, is_cut_short=bool(visit)
+    )

@@ -48,7 +48,7 @@ from etcd_component.plan.machines import (
     unreachable,
 )
 from etcd_component.plan.members import deletions, learners, lost_voters, moves, removals
-from etcd_component.plan.patroni import demotions, known_members, rule
+from etcd_component.plan.patroni import deletion, demotions, known_members, rule
 from etcd_component.plan.pki import (
     ca_rotation,
     permanent_revocations,
@@ -203,7 +203,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         review_scope.refuse_clash_with_other_calls,
         cert_logins.refuse_ca_of_other_calls,
         demotions.refuse_certain,
-        demotions.refuse_deletion_in_use,
+        deletion.refuse_in_use,
         early_edits.refusals,
         plain_backups.refuse_omission,
         unfilled_secrets.refuse_new,
@@ -259,7 +259,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         former_files.warn_of_failing_files,
     ],
     CheckStage.UNDECLARED: [removals.refuse_unsafe],
-    CheckStage.DROPPED: [demotions.refuse_deletion_in_use],
+    CheckStage.DROPPED: [deletion.refuse_in_use],
     CheckStage.DELETIONS: [
         retain_option.warn_if_still_in_effect,
         deletions.refuse_outdated_logins,

@@ -12,7 +12,7 @@ from etcd_component.render.client_files import ClientBundle
 from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.observation.member import ObservedMember
-from etcd_component.shared.patroni.scope import Scope, ScopesReading
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.ssh.connections.probe import Answer
@@ -124,6 +124,8 @@ class PatroniView:
     """The voters that do not serve. If `lacks_quorum`, only those that do not run."""
     lacks_quorum: bool = False
     """Whether the keys could not be read, and no voter was found to have a quorum."""
+    is_leaderless: bool = False
+    """Whether voters have answered, and none has a quorum. Those out of reach may have one."""
     raises_quota: bool = False
     """Whether there may be an alarm, and a member runs with a lower quota than the declared one."""
     lacks_certificate: bool = False
@@ -136,7 +138,7 @@ class PatroniView:
     @property
     def is_unread(self) -> bool:
         """Whether the current keys could not be read. `reading` may have former ones."""
-        return bool(self.reading.error or self.reading.is_stale)
+        return not self.reading.is_current
 
     @property
     def write_obstacle(self) -> str:
@@ -144,27 +146,6 @@ class PatroniView:
         if self.reading.is_stale or self.lacks_quorum:
             return "etcd has no quorum"
         return f"etcd takes no writes under the alarm {min(self.alarms)}" if self.alarms else ""
-
-    @property
-    def is_paused(self) -> bool:
-        """Whether each scope that has a member was seen to be paused."""
-        scopes = [each for each in self.reading.scopes if each.servers]
-        return bool(scopes) and not self.reading.doubt and all(s.stays_paused for s in scopes)
-
-    @property
-    def live(self) -> list[Scope]:
-        """The scopes that have a live member.
-
-        Empty without a quorum, when the keys may be stale.
-        """
-        reading = self.reading
-        return [] if reading.is_stale else [each for each in reading.scopes if each.is_live]
-
-    @property
-    def in_use(self) -> list[Scope]:
-        """The live scopes, and the paused ones, whose PostgreSQL may run without Patroni."""
-        scopes = () if self.reading.is_stale else self.reading.scopes
-        return [each for each in scopes if each.is_live or each.has_pause]
 
 
 @dataclass(frozen=True, slots=True)
@@ -191,6 +172,10 @@ class LoginsView:
     """Why no server in `hosts` was asked to try its login; empty if they were asked."""
     prefixes: Mapping[str, str] = field(default_factory=dict)
     """The key prefix of each client whose servers were asked."""
+    copied_prefixes: Collection[str] = ()
+    """The key prefixes of Patroni's clients without `hosts`, whose files the user copies."""
+    listed: Collection[str] = ()
+    """The addresses in the `hosts` of all of Patroni's clients, also those that were not asked."""
 
 
 @dataclass(frozen=True, slots=True)

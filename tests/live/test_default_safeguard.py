@@ -85,7 +85,7 @@ def test_a_running_patroni_must_be_paused_first(project, pair, tmp_path):
 
         running, refused = processes(pair.lab, 3), stack.attempt(*DESTROY)
         assert refused.status != 0
-        assert "a destroy would demote its primary in scope main" in words(refused)
+        assert "its deletion would demote the primary in scope main" in words(refused)
         assert processes(pair.lab, 3) == running
 
     leader = pair.leader

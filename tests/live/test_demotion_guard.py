@@ -42,7 +42,7 @@ def own_program(nodes, project):
 
 
 def test_a_program_cannot_drop_a_cluster_with_a_live_scope(own_program, connect):
-    stack, deleted = own_program, f"{DEMOTES}, because the cluster is deleted"
+    stack, deleted = own_program, "its deletion would demote the primary in scope pg-0"
     stack.environment["DECLARED"] = "at once"
     stack.up()
     with live_scopes(connect(stack).access(), 1):

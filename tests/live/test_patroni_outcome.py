@@ -43,7 +43,7 @@ def test_the_closing_words_tell_a_kept_primary_from_one_that_was_cut_off(project
         assert "demotes its primary" not in closing
         assert "give the new one to programs" in closing
         refused = words(stack.attempt("destroy", "--skip-preview"))
-        assert "a destroy would demote its primary in scope main" in refused
+        assert "its deletion would demote the primary in scope main" in refused
 
     # Pulumi removes the user after all other steps, and the leader's key outlives the update.
     leader = pair.leader

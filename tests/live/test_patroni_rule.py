@@ -1,5 +1,7 @@
 """An update that could take etcd away from a real Patroni stops, and a recovery goes on."""
 
+import json
+
 import pytest
 
 from dev.clients.gateway import fill
@@ -9,7 +11,13 @@ from dev.nodes.inspection import processes, shell
 from etcd_component.etcd_api.errors import ApiError
 from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
-from tests.live.patroni_pair import leader_and_replica, pair, same_primary, start_with_hosts
+from tests.live.patroni_pair import (
+    client_with_hosts,
+    leader_and_replica,
+    pair,
+    same_primary,
+    start_with_hosts,
+)
 from tests.live.runs import assert_refused, up, words
 
 __all__ = ["pair"]
@@ -103,6 +111,100 @@ def test_an_undeclared_patroni_is_seen_on_disk_and_an_acceptance_needs_no_keys(
         refused(stack, f"Patroni in scope pg-0 its primary, and {UNREAD}", etcd_log_level="warn")
         stack.edit(etcd_log_level="warn", etcd_accept_demotion=["pg-0"])
         assert "lets the update go on" in words(stack.preview())
+
+
+@pytest.mark.slow
+def test_defrag_and_destroy_stop_at_unread_keys_until_the_stack_file_accepts(
+    nodes, project, connect
+):
+    stack, destroy = project.running(inventory(nodes, 3)), ("destroy", "--yes", "--skip-preview")
+    with live_scopes(connect(stack).access(), 1):
+        assert_refused(stack.attempt(*destroy), "its deletion would demote the primary")
+        change_root_password_by_hand(connect(stack))
+        before = processes(nodes, 3)
+        assert_refused(stack.attempt(*destroy), f"pg-0 may still use the cluster, and {UNREAD}")
+        assert stack.attempt("defrag").status
+        assert processes(nodes, 3) == before
+        stack.edit(etcd_accept_demotion=["pg-0"])
+        assert stack.attempt(*destroy).status == 0
+
+
+@pytest.mark.slow
+def test_a_late_primary_keeps_its_only_voter(pair, project):
+    stack = start_with_hosts(project, pair, size=1, ttl=120)
+    stack.edit(etcd_safeguard=False)
+    stack.up()
+    primary, replica = leader_and_replica(pair)
+    pair.run_on(replica, "systemctl stop patroni")
+    pair.run_on(primary, "systemctl kill --kill-who=main --signal=STOP patroni")
+    pair.eventually("a missed renewal", lambda: "have been silent" in words(stack.status()))
+    before = processes(pair.lab, 1)
+    refused(stack, "etcd has no quorum while", etcd_snapshot_count=20000)
+    assert_refused(stack.attempt("destroy", "--yes"), "its deletion would demote the primary")
+    assert processes(pair.lab, 1) == before
+    pair.run_on(primary, "systemctl kill --kill-who=main --signal=CONT patroni")
+    pair.run_on(replica, "systemctl start patroni")
+    pair.assert_replicating(primary)
+
+
+@pytest.mark.slow
+def test_a_primary_that_leaves_hosts_stays_protected(pair, project):
+    stack = start_with_hosts(project, pair)
+    primary, replica = leader_and_replica(pair)
+    address = {
+        name: pair.lab.naming.address(pair.lab.naming.number(name)) for name in (primary, replica)
+    }
+
+    def update_hosts(*names):
+        hosts = [address[name] for name in names]
+        stack.edit(etcd_clients={"pg-main": client_with_hosts(pair) | {"hosts": hosts}})
+        stack.up()
+
+    with same_primary(pair):
+        before = processes(pair.lab, 3)
+        pair.run_on(primary, "systemctl stop ssh")
+        stack.edit(etcd_snapshot_count=20000)
+        assert_refused(refusal := up(stack), "bring it back")
+        assert "delete it from" not in words(refusal)
+        without = {"pg-main": client_with_hosts(pair) | {"hosts": [address[replica]]}}
+        refused(stack, f"No server in `hosts` runs the primary {primary}", etcd_clients=without)
+        assert processes(pair.lab, 3) == before
+
+        stack.edit(etcd_snapshot_count=10000)
+        update_hosts(replica)
+        refused(stack, f"add {address[primary]} to the client's", etcd_snapshot_count=20000)
+        assert_refused(stack.attempt("defrag"), f"add {address[primary]} to the client's")
+        pair.run_on(primary, "systemctl start ssh")
+        update_hosts(primary, replica)
+        stack.edit(etcd_snapshot_count=20000)
+        stack.up()
+        update_hosts(replica)
+
+    pair.patronictl("switchover", "--leader", primary, "--candidate", replica, "--force")
+    pair.eventually("the switchover", lambda: pair.leader == replica)
+    pair.assert_replicating(replica)
+    with same_primary(pair):
+        stack.edit(etcd_snapshot_count=30000)
+        assert f"no server in `hosts` has reported on {primary}, a replica" in words(stack.up())
+
+
+@pytest.mark.slow
+def test_a_server_recognises_a_leader_by_another_of_its_addresses(pair, project, connect):
+    stack = project.running(inventory(pair.lab, 3))
+    number, *_ = pair.numbers
+    client = {"kind": "patroni", "prefix": "/service/pg-0/", "hosts": pair.addresses[:1]}
+    stack.edit(etcd_clients={"pg": client})
+    stack.up()
+    # With this setting, a server can bind an address that it does not have.
+    shell(pair.lab, number, "echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind")
+    etcdctl, other = connect(stack), pair.vip
+    with live_scopes(etcdctl.access(), 1):
+        member = json.dumps({"conn_url": f"postgres://{other}/postgres", "role": "primary"})
+        etcdctl("put", "--ignore-lease", "/service/pg-0/members/db-0", member)
+        refused(stack, "No server in `hosts` runs the primary db-0", etcd_log_level="warn")
+        shell(pair.lab, number, f"ip address add {other}/24 dev eth0")
+        stack.edit(etcd_log_level="warn")
+        assert "no server in `hosts` has reported on db-0, the primary" in words(stack.preview())
 
 
 @pytest.mark.slow

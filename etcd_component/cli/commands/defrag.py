@@ -23,6 +23,7 @@ from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan.delivery.reachability_problems import advise_on_pause
 from etcd_component.plan.patroni.instructions import setting_to_accept
+from etcd_component.plan.patroni.judge import Harm
 from etcd_component.remote_agent import calls
 from etcd_component.remote_agent.calls import Agent, CallAnswer, CallError
 from etcd_component.render.defrag import needs_restarts
@@ -54,7 +55,7 @@ def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None
     records = from_export(source.exported, resource_types.CLUSTER)
     errors: list[str] = []
     for chosen in (each for each in clusters if cluster in {None, each.name}):
-        accepted = records.cluster(chosen.name).declared.get("accept_demotion", ())
+        accepted = records.cluster(chosen.name).accept_demotion
         sweep = _Sweep(source, chosen, PatroniCheck(source, chosen, accepted))
         try:
             sweep.run(compact=compact)
@@ -242,8 +243,8 @@ class _Sweep:
     def _describe_refusal(self, voter: DesiredMember, found: Assessment) -> str:
         dangers = found.dangers
         fixes = join("; ", dict.fromkeys(each.fix for each in dangers))
-        scopes = sorted({name for each in dangers for name in each.scopes})
-        is_brief = all(each.is_averted_by_failsafe for each in dangers)
+        scopes = sorted({scope.name for each in dangers for scope in each.scopes})
+        is_brief = all(each.harm is Harm.BRIEF_GAP for each in dangers)
         others = [
             *advise_on_pause(found.write_obstacle, is_brief=is_brief),
             Text(

@@ -18,28 +18,29 @@ from etcd_component.plan.delivery.login_verdicts import (
     Patroni,
     Verdict,
     judge_patronis,
+    listed_addresses,
     members_below,
     silent_servers,
+    unmatched_hosts,
 )
 from etcd_component.plan.delivery.reachability_types import Interruption, Obstacle, Reachability
 from etcd_component.plan.observations import LoginsView, PatroniView
-from etcd_component.plan.patroni.unread_keys import expected_scopes
+from etcd_component.plan.patroni import judge
+from etcd_component.plan.patroni.judge import Harm
 from etcd_component.render.defrag import needs_restarts
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni import learners
-from etcd_component.shared.patroni.acceptance import is_accepted
-from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
+from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.patroni.search import KUBERNETES
 from etcd_component.ssh import Login
-from etcd_component.status.collect import leaders, scopes, servers
+from etcd_component.status.collect import leaders, scopes, servers, stored_scopes
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.servers import HostedClient, ServerReports
 from etcd_component.status.output.recovery import describe_primaries
 from etcd_component.text.words import join_words
 
 _WITH_SPARE_VOTER = 3
-_Members = dict[str, tuple[Scope, Server]]
-"""The scope and the record of each Patroni member, by the member's key in etcd."""
+_FOLLOW_STATUS = by_hand(Action.LOOK, Text("follow {etcd-cluster:status}"))
 
 
 @dataclass(frozen=True)
@@ -49,10 +50,9 @@ class Danger:
     cause: str
     """The clause that follows "because"."""
     fix: Remedy
-    scopes: Sequence[str]
-    """The names or prefixes of the scopes whose demotion the user may accept instead."""
-    is_averted_by_failsafe: bool = False
-    """Whether etcd is only unreachable for a while, so that a pause of Patroni helps too."""
+    scopes: Sequence[Scope]
+    """The scopes whose demotion the user may accept instead."""
+    harm: Harm
 
 
 @dataclass(frozen=True)
@@ -91,22 +91,18 @@ class PatroniCheck:
         self._is_unused = not (self._declared or self._scopes or keys.is_unread)
         if keys.is_unread:
             return Assessment([*self._find_unread(reading)], (), keys.write_obstacle)
-        reading = replace(
-            reading, scopes=tuple(e for e in reading.scopes if not self._is_accepted(e.prefix))
-        )
+        reading = replace(reading, scopes=tuple(judge.protected(reading.scopes, self.accepted)))
         restarts = self._may_restart(voter, reading)
         voters = self._serving_voters(members)
-        reports = self._ask_servers(reading, voters, tries_logins=restarts)
-        prefixes = {name: self._cluster.patroni_clients[name] for name in reports}
-        view = LoginsView(reading, reports=reports, prefixes=prefixes)
-        seen = reachability.judge(view, voters)
+        view = self._ask_servers(reading, voters, tries_logins=restarts)
+        seen = reachability.from_probes(view, voters)
         unproved = [
             e for e in judge_patronis(view, "/") if restarts and e.verdict is not Verdict.SAFE
         ]
         unseen = [each for each in unproved if _is_out_of_sight(each, seen)]
         dangers = [
             *(_describe_login(each, view) for each in unproved if each not in unseen),
-            *_find_missing_spare(reading, members, step),
+            *_find_missing_spare(reading, members),
             *_find_learners(reading, keys.learners),
             *_find_last_voter(seen, step),
         ]
@@ -131,9 +127,6 @@ class PatroniCheck:
     def _logins(self) -> dict[str, Login]:
         return {e.name: self._stack.login(e.login) for e in self._cluster.members if e.login}
 
-    def _is_accepted(self, prefix: str) -> bool:
-        return is_accepted(prefix, self.accepted)
-
     def _read_keys(self, *, has_learner: bool) -> PatroniView:
         cluster = self._cluster
         with scopes.ScopeReader(cluster, self._logins()) as reader:
@@ -144,12 +137,13 @@ class PatroniCheck:
             return replace(keys, alarms=reader.alarms(), learners=visible)
 
     def _find_unread(self, reading: ScopesReading) -> Iterator[Danger]:
-        expected = expected_scopes(replace(reading, scopes=self._scopes), self._declared)
-        if exposed := [each.name for each in expected if not self._is_accepted(each.prefix)]:
+        stored = not self._scopes and stored_scopes.read_from(self._cluster, self._cluster.members)
+        former = replace(reading, scopes=stored.scopes if stored else self._scopes)
+        if exposed := judge.protected(judge.unread(former, self._declared), self.accepted):
             cause = Coded(
                 "defrag-keys-unread", "Patroni's keys cannot be read ({doubt})", doubt=reading.doubt
             )
-            yield Danger(cause, by_hand(Action.LOOK, Text("follow {etcd-cluster:status}")), exposed)
+            yield Danger(cause, _FOLLOW_STATUS, exposed, Harm.LOSS)
 
     def _may_restart(self, member: DesiredMember, reading: ScopesReading) -> bool:
         """Return whether the node may restart the member, which ends Patroni's auth token.
@@ -176,18 +170,28 @@ class PatroniCheck:
 
     def _ask_servers(
         self, reading: ScopesReading, voters: Mapping[str, str], *, tries_logins: bool
-    ) -> ServerReports:
+    ) -> LoginsView:
         """Have the servers in `hosts` probe the voters, and try the logins in Patroni's files."""
+        declared = self._cluster.patroni_clients
+        clients = {
+            e.client.name: e.client for e in self._cluster.hosted if e.client.name in declared
+        }
+        view = LoginsView(
+            reading,
+            prefixes={name: declared[name] for name in clients},
+            copied_prefixes=[keys for name, keys in declared.items() if name not in clients],
+            listed=listed_addresses(clients.values()),
+        )
         members, endpoints = members_below(reading, "/"), tuple(voters.values())
-        question = frozenset(members), endpoints, tries_logins
+        question = frozenset(members), unmatched_hosts(view, "/"), endpoints, tries_logins
         if question not in self._reports:
-            requests = self._requests(members, tries_logins=tries_logins)
+            requests = self._requests(view, tries_logins=tries_logins)
             self._reports[question] = servers.observe(requests, tries_login=False, voters=endpoints)
-        return self._reports[question]
+        return replace(view, reports=self._reports[question])
 
-    def _requests(self, members: _Members, *, tries_logins: bool) -> Iterator[HostedClient]:
+    def _requests(self, view: LoginsView, *, tries_logins: bool) -> Iterator[HostedClient]:
         """Yield each client of Patroni once for each of its servers."""
-        cluster = self._cluster
+        cluster, members = self._cluster, members_below(view.reading, "/")
         node_users = {each.login.user for each in cluster.members if each.login}
         for hosted in cluster.hosted:
             client, request = hosted.client, hosted.request
@@ -195,6 +199,7 @@ class PatroniCheck:
             if not (keys and client.delivery and client.name in cluster.patroni_clients):
                 continue
             tried = keys if tries_logins else ()
+            request = replace(request, unmatched_hosts=unmatched_hosts(view, request.keys))
             for server in client.delivery.servers:
                 # If a database server has the same SSH user as etcd's nodes, apply `--ssh-user` and
                 # `--ssh-key` to its login too.
@@ -221,6 +226,7 @@ def _is_out_of_sight(patroni: Patroni, seen: Reachability) -> bool:
 def _describe_login(patroni: Patroni, view: LoginsView) -> Danger:
     """Return why a Patroni in `hosts` may be unable to log in again."""
     who, trial = _name(patroni), patroni.trial
+    silent = silent_servers(patroni.scope, patroni.member, view)
     if trial and trial.login.is_rejected:
         cause = f"etcd rejects the login of {who} ({trial.login.error})"
         fix = Remedy(
@@ -230,33 +236,35 @@ def _describe_login(patroni: Patroni, view: LoginsView) -> Danger:
         cause = f"{who} was not seen to load its current files, so it may have another login"
         restart = f"restart Patroni on {trial.address} in a pause ({BEFORE_RESTART})"
         fix = by_hand(Action.OTHER, restart)
+    elif not (trial or silent):
+        cause = f"no server in `hosts` runs {who}"
+        fix = reachability_problems.advise_on_unlisted_leader(patroni.member.hosts[0])
     else:
-        silent = silent_servers(patroni.scope, patroni.member, view)
         errors = [trial.login.error] if trial else [f"{at}: " + error for at, error in silent]
         cause = Text(
             "the login of {who} could not be tried ({errors})", who=who, errors=join("; ", errors)
         )
-        fix = by_hand(Action.LOOK, Text("follow {etcd-cluster:status}"))
+        fix = _FOLLOW_STATUS
     text = Coded("defrag-login-unsafe", "it may restart for that, and {cause}", cause=cause)
-    return Danger(text, fix, [patroni.scope.name])
+    return Danger(text, fix, [patroni.scope], Harm.LOSS)
 
 
 def _find_missing_spare(
-    reading: ScopesReading, members: Sequence[ObservedMember], step: Interruption
+    reading: ScopesReading, members: Sequence[ObservedMember]
 ) -> Iterator[Danger]:
-    exposed = [e.name for e in reading.scopes if e.servers and step.concerns(e, is_primary=True)]
+    exposed = judge.harmed(Harm.BRIEF_GAP, reading)
     if exposed and sum(each.is_voter for each in members) < _WITH_SPARE_VOTER:
         cause = Coded(
             "defrag-without-spare-voter",
             "etcd has no voter to spare, so Patroni in {scopes} would be cut off meanwhile",
-            scopes=join_words(exposed),
+            scopes=join_words(each.name for each in exposed),
         )
         fix = by_hand(Action.OTHER, "grow the cluster to three voters")
-        yield Danger(cause, fix, exposed, is_averted_by_failsafe=True)
+        yield Danger(cause, fix, exposed, Harm.BRIEF_GAP)
 
 
 def _find_learners(reading: ScopesReading, visible: Sequence[ObservedMember]) -> Iterator[Danger]:
-    exposed = [each.name for each in reading.scopes if each.servers and not each.stays_paused]
+    exposed = judge.harmed(Harm.OPEN_GAP, reading)
     names = [each.name for each in visible if learners.can_be_picked(each)]
     if exposed and names:
         cause = Coded(
@@ -265,7 +273,7 @@ def _find_learners(reading: ScopesReading, visible: Sequence[ObservedMember]) ->
             names=join_words(names),
             consequence=learners.CONSEQUENCE,
         )
-        yield Danger(cause, by_hand(Action.LOOK, Text("follow {etcd-cluster:status}")), exposed)
+        yield Danger(cause, _FOLLOW_STATUS, exposed, Harm.OPEN_GAP)
 
 
 def _find_last_voter(seen: Reachability, step: Interruption) -> Iterator[Danger]:
@@ -275,9 +283,8 @@ def _find_last_voter(seen: Reachability, step: Interruption) -> Iterator[Danger]
             "{causes}",
             causes=reachability_problems.describe_all(endangered),
         )
-        names = [each.scope.name for each in endangered]
         fix = reachability_problems.advise_all(endangered)
-        yield Danger(cause, fix, names, is_averted_by_failsafe=True)
+        yield Danger(cause, fix, [each.scope for each in endangered], step.harm)
 
 
 def _name(patroni: Patroni) -> str:

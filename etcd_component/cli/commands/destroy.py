@@ -13,17 +13,17 @@ from typing import Any
 
 from etcd_component.advice.text import Text, either, render
 from etcd_component.cli import advised_commands, terminal
-from etcd_component.cli.commands import relogin
+from etcd_component.cli.commands import destroy_patroni, relogin
 from etcd_component.cli.commands.recover import recover
 from etcd_component.cli.engine.run import pulumi
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.observe.clients import scopes
+from etcd_component.observe.clients import patroni
 from etcd_component.observe.connections import logins
 from etcd_component.observe.existing_etcd import hand_backs
 from etcd_component.observe.nodes import dependent_units, installed_instances
-from etcd_component.plan.destroy import erased_members, running_scopes, unfinished_destroy
+from etcd_component.plan.destroy import erased_members, unfinished_destroy
 from etcd_component.plan.engine import from_0_1
 from etcd_component.plan.observations import PatroniView
 from etcd_component.preview.dependent_units import warnings
@@ -88,7 +88,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     uninstalls = _read_uninstalls(exported)
     handed_back = hand_backs.observe(previous)
     views = _read_patroni_scopes(previous, handed_back)
-    _refuse_running_scopes(previous, views)
+    destroy_patroni.refuse_in_use(stack, previous, views)
     losses = _postgresql_warnings(primaries.describe_planned_destroy, views)
     live = primaries.live_names([scope for each in views.values() for scope in each.reading.scopes])
     question = f"Destroy the stack {stack}{live and f', and with it the etcd of {live}'}?"
@@ -212,14 +212,8 @@ def _read_patroni_scopes(
 ) -> dict[str, PatroniView]:
     """Read the scopes and alarms of each cluster that the destroy stops."""
     records = [each for each in previous.clusters.values() if _stops_members(each, handed_back)]
-    views = for_each(partial(scopes.read_view, with_health=True), records)
+    views = for_each(patroni.read_before_deletion, records)
     return dict(zip((each.name for each in records), views, strict=True))
-
-
-def _refuse_running_scopes(previous: StackRecord, views: Mapping[str, PatroniView]) -> None:
-    for name, seen in views.items():
-        if text := running_scopes.refusal(previous.cluster(name), seen):
-            raise ReportedError(text)
 
 
 def _postgresql_warnings(

@@ -10,7 +10,7 @@ from etcd_component.observe.clients import scopes, voters
 from etcd_component.plan import recovery
 from etcd_component.plan.delivery import tokens
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import demotions, logins
+from etcd_component.plan.patroni import deletion, demotions, logins
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.shared.adoption.contents import Query
 from etcd_component.shared.adoption.found import Found
@@ -41,8 +41,8 @@ def observe(stack: StackPlan) -> dict[str, PatroniView]:
     ]
     views = for_each(partial(_read_view, stack), plans)
     seen |= zip((each.cluster.name for each in plans), views, strict=True)
-    deleted = (each for each in demotions.deleted_clusters(stack) if each.name not in seen)
-    return seen | {each.name: _read_before_deletion(each) for each in deleted}
+    deleted = (each for each in deletion.deleted_clusters(stack) if each.name not in seen)
+    return seen | {each.name: read_before_deletion(each) for each in deleted}
 
 
 def read_before_adoption(cluster: Cluster, members: Mapping[str, Found]) -> PatroniView:
@@ -72,6 +72,18 @@ def read_before_adoption(cluster: Cluster, members: Mapping[str, Found]) -> Patr
         learners=_find_learners(members),
         adopted_settings=[each.settings for each in members.values()],
     )
+
+
+def read_before_deletion(record: ClusterRecord) -> PatroniView:
+    """Read the keys and alarms of a cluster that an update or a destroy deletes."""
+    view = scopes.read_view(record, with_health=True)
+    if view.reading.is_stale:
+        view = scopes.read_view(record, with_health=True)  # It may have met an election.
+    if view.is_unread:
+        view = voters.explain_failure(view, record)
+    if view.reading.error and not view.lacks_quorum:
+        return voters.with_stored_scopes(view, record)
+    return view
 
 
 def _find_learners(members: Mapping[str, Found]) -> list[ObservedMember]:
@@ -133,14 +145,3 @@ def _read_view(stack: StackPlan, plan: ClusterPlan) -> PatroniView:
     ):
         return voters.with_stored_scopes(view, plan.previous)
     return view
-
-
-def _read_before_deletion(record: ClusterRecord) -> PatroniView:
-    view = scopes.read_view(record)
-    if view.is_unread:
-        view = voters.explain_failure(view, record)
-    return (
-        voters.with_stored_scopes(view, record)
-        if view.reading.error and not view.lacks_quorum
-        else view
-    )

@@ -7,6 +7,7 @@ from etcd_component.etcd_api.errors import ApiError
 from etcd_component.model import Cluster, Login
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import judge
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -62,7 +63,7 @@ def read_view(
             seen = replace(seen, alarms=reader.alarms(), down=_find_down_voters(cluster, logins))
         if with_learners:
             seen = replace(seen, learners=reader.query_visible_learners())
-        if not (with_users and seen.in_use):
+        if not (with_users and judge.in_use(seen.reading)):
             return seen
         try:
             access = reader.fetch_users_and_roles()

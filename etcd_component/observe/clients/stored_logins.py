@@ -124,6 +124,7 @@ def _request(plan: ClusterPlan, seen: LoginsView, client: Client, address: str) 
         tries_login=False,
         members=tuple(members),
         local_members=tuple(key for key, (_, each) in members.items() if address in each.hosts),
+        unmatched_hosts=login_verdicts.unmatched_hosts(seen, client.permission.key),
         probed_endpoints=tuple(
             endpoint
             for name, endpoint in reachability.endpoints_before(plan).items()
@@ -148,8 +149,13 @@ def _observe_cluster(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
     bundles = {e.name: client_servers.recorded_bundle(plan, e) for e in plan.delivery.clients}
     working = {each.name: found for each in clients if (found := _working_bundle(plan, each))}
     is_cure = recovery.ends_alarm(stack, plan) and recovery.is_recovery(stack, plan)
-    seen = LoginsView(keys.reading, down, is_cure, bundles | working, frozenset(working))
-    seen = replace(seen, prefixes={each.name: each.permission.key for each in clients})
+    seen = replace(
+        login_verdicts.empty_view(plan, keys.reading),
+        down=down,
+        is_cure=is_cure,
+        bundles=bundles | working,
+        deliverable=frozenset(working),
+    )
     return replace(seen, reports=collect_reports(plan, seen, clients, make_visitor(seen)))
 
 

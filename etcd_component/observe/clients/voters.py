@@ -53,6 +53,7 @@ def explain_failure(
         alarms=alarms,
         down=frozenset(voters.keys() - running - unknown),
         lacks_quorum=lack_quorum(voters, lost),
+        is_leaderless=bool(answering) and not has_quorum,
         lacks_certificate=any(voters[name].reached for name in unknown) and not has_quorum,
     )
 

@@ -5,6 +5,8 @@ client's certificate, it keeps the certificate valid until those hosts use a new
 *successor*.
 """
 
+from collections.abc import Iterable
+
 from etcd_component.advice.clients import PATRONI
 from etcd_component.model import Client
 from etcd_component.plan.pki.revocations import serials_of
@@ -12,15 +14,29 @@ from etcd_component.plan.types import ClusterPlan
 
 
 def delivering_clients(plan: ClusterPlan, prefix: str) -> list[Client]:
-    """Return the Patroni clients with `hosts` whose key prefix covers a scope's `prefix`.
-
-    Return an empty list if a client without `hosts` covers the scope with a longer prefix than
-    theirs.
-    """
+    """Return the Patroni clients with `hosts` that deliver the files of the scope at `prefix`."""
     clients = plan.cluster.settings.clients
     covering = [c for c in clients if c.kind == PATRONI and prefix.startswith(c.permission.key)]
-    closest = max(covering, key=lambda c: (len(c.permission.key), bool(c.delivery)), default=None)
-    return [each for each in covering if each.delivery] if closest and closest.delivery else []
+    hosted = [each for each in covering if each.delivery]
+    keys = (each.permission.key for each in hosted)
+    return hosted if is_delivered(prefix, keys, copied_prefixes(plan)) else []
+
+
+def is_delivered(prefix: str, hosted: Iterable[str], copied: Iterable[str]) -> bool:
+    """Return whether a client with `hosts` covers a scope, and none without does so more closely.
+
+    `hosted` and `copied` are the key prefixes of Patroni's clients with and without `hosts`.
+    """
+    closest = max(filter(prefix.startswith, hosted), key=len, default=None)
+    return closest is not None and all(
+        len(each) <= len(closest) for each in copied if prefix.startswith(each)
+    )
+
+
+def copied_prefixes(plan: ClusterPlan) -> list[str]:
+    """Return the key prefixes of Patroni's clients without `hosts`."""
+    clients = plan.cluster.settings.clients
+    return [each.permission.key for each in clients if each.kind == PATRONI and not each.delivery]
 
 
 def successors(plan: ClusterPlan, name: str) -> list[Client]:

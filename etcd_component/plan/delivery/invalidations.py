@@ -11,6 +11,7 @@ from etcd_component.advice.clients import PATRONI
 from etcd_component.model import Client
 from etcd_component.plan.delivery import coverage
 from etcd_component.plan.delivery.verification import Successor
+from etcd_component.plan.patroni.judge import Harm
 from etcd_component.plan.pki import ca_rotation, trust_change
 from etcd_component.plan.types import ClusterPlan, Mode
 from etcd_component.shared.pki import certificates
@@ -64,10 +65,10 @@ def find_all(plan: ClusterPlan) -> list[Invalidation]:
     return [*_find_signer_change(plan), *_find_removed_cas(plan), *_find_revocations(plan)]
 
 
-def pause_suffices(plan: ClusterPlan, prefix: str) -> bool:
-    """Return whether pausing Patroni is enough to allow a TLS change that cuts off a scope.
+def harm_of_cut_off(plan: ClusterPlan, prefix: str) -> Harm:
+    """Return the harm of a TLS change that cuts off the scope with this prefix.
 
-    A pause is not enough if the update changes the signing CA, removes a CA or revokes a
+    The scope loses its login if the update changes the signing CA, removes a CA or revokes a
     certificate at once, and the scope's client has `hosts` before or after the edit.
     """
     had_hosts = any(
@@ -77,7 +78,8 @@ def pause_suffices(plan: ClusterPlan, prefix: str) -> bool:
     )
     trust = plan.pki.trust
     ends_files = trust.changes_signer or trust.removed or coverage.serials_revoked_at_once(plan)
-    return not (ends_files and (had_hosts or coverage.delivering_clients(plan, prefix)))
+    is_lost = ends_files and (had_hosts or coverage.delivering_clients(plan, prefix))
+    return Harm.LOSS if is_lost else Harm.OPEN_GAP
 
 
 def _clients_in_use(plan: ClusterPlan) -> tuple[Client, ...]:

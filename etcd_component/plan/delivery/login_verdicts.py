@@ -7,15 +7,16 @@ demotion, so it lifts no refusal here. `stored_logins` puts these decisions into
 A *delivery* writes a client's files on its `hosts`, and reloads the programs that read them.
 """
 
+from collections.abc import Collection
 from dataclasses import dataclass
 from enum import Enum, auto
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.model import Client
-from etcd_component.plan.delivery import rotations, verification
+from etcd_component.plan.delivery import coverage, rotations, verification
 from etcd_component.plan.observations import LoginsView
+from etcd_component.plan.patroni import judge
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import (
     PASSWORD,
@@ -33,7 +34,10 @@ class Verdict(Enum):
     UNKNOWN = auto()
     """No update can check the login, as in a container. The update warns, and goes on."""
     SILENT = auto()
-    """The login was not checked, because a server on which Patroni may run could not be asked."""
+    """The login was not checked, because a server on which Patroni may run could not be asked.
+
+    That server does not answer, or it is the leader's, and `hosts` lacks it.
+    """
     TO_CORRECT = auto()
     """The update delivers the recorded files, reloads Patroni, and decides again."""
     UNSAFE = auto()
@@ -92,6 +96,33 @@ def prefixes(plan: ClusterPlan) -> list[str]:
     return [*(each.permission.key for each in patroni_clients(plan)), *previous]
 
 
+def empty_view(plan: ClusterPlan, reading: ScopesReading) -> LoginsView:
+    """Return a view of the keys and of Patroni's clients, in which no server has reported yet."""
+    clients = patroni_clients(plan)
+    return LoginsView(
+        reading,
+        prefixes={each.name: each.permission.key for each in clients},
+        copied_prefixes=coverage.copied_prefixes(plan),
+        listed=listed_addresses(clients),
+    )
+
+
+def listed_addresses(clients: Collection[Client]) -> frozenset[str]:
+    """Return the addresses in the `hosts` of these clients."""
+    deliveries = (each.delivery for each in clients if each.delivery)
+    return frozenset(server.address for each in deliveries for server in each.servers)
+
+
+def unmatched_hosts(seen: LoginsView, key_prefix: str) -> tuple[str, ...]:
+    """Return the names and addresses of the leaders that advertise none of those in `hosts`.
+
+    A server may have several, so each is asked whether one of these is its own.
+    """
+    leaders = (each.leading for each in verification.scopes_of(PATRONI, key_prefix, seen.reading))
+    unmatched = (each for each in leaders if each and {*each.hosts}.isdisjoint(seen.listed))
+    return tuple(sorted({host for each in unmatched for host in each.hosts}))
+
+
 def members_below(reading: ScopesReading, *key_prefixes: str) -> dict[str, tuple[Scope, Server]]:
     """Return the members of the scopes below these prefixes, by their keys."""
     return {
@@ -141,7 +172,7 @@ def find_blocking(plan: ClusterPlan, seen: LoginsView) -> list[Patroni]:
         return []
     accepted = plan.cluster.settings.accept_demotion
     unsafe = with_verdict(Verdict.UNSAFE, plan, seen)
-    return [each for each in unsafe if not is_accepted(each.scope.prefix, accepted)]
+    return [each for each in unsafe if not judge.may_harm(each.scope.prefix, accepted)]
 
 
 def renewed_clients(plan: ClusterPlan, trials: list[Trial]) -> list[str]:
@@ -167,6 +198,20 @@ def silent_servers(scope: Scope, member: Server, seen: LoginsView) -> list[tuple
     return [(address, each.error) for address, each in places if each.error and not each.programs]
 
 
+def is_unlisted_leader(scope: Scope, member: Server, seen: LoginsView) -> bool:
+    """Return whether a member leads a scope with `hosts` from a machine that no `hosts` has.
+
+    Such a primary counts as a silent server. Otherwise deleting it from `hosts` would switch its
+    protection off.
+    """
+    if member.name != scope.leader or not member.hosts:
+        return False
+    reports = [each for of_client in seen.reports.values() for each in of_client.values()]
+    hosts = {*seen.listed, *(host for each in reports for host in each.own_hosts)}
+    is_covered = coverage.is_delivered(scope.prefix, seen.prefixes.values(), seen.copied_prefixes)
+    return is_covered and hosts.isdisjoint(member.hosts)
+
+
 def _trials(key: str, seen: LoginsView) -> list[Trial | None]:
     """Return a Patroni's trial on each server, or `[None]` if no server has reported on it.
 
@@ -184,7 +229,8 @@ def _trials(key: str, seen: LoginsView) -> list[Trial | None]:
 
 
 def _unreported(scope: Scope, member: Server, seen: LoginsView) -> Verdict:
-    return Verdict.SILENT if silent_servers(scope, member, seen) else Verdict.UNKNOWN
+    is_silent = silent_servers(scope, member, seen) or is_unlisted_leader(scope, member, seen)
+    return Verdict.SILENT if is_silent else Verdict.UNKNOWN
 
 
 def _verdict(trial: Trial, seen: LoginsView) -> Verdict:

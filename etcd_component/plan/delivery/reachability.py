@@ -19,10 +19,9 @@ from etcd_component.plan.delivery.reachability_types import (
 )
 from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import LoginsView
-from etcd_component.plan.patroni import known_members, unread_keys
+from etcd_component.plan.patroni import known_members
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
 from etcd_component.plan.types import ClusterPlan, MemberAction, StackPlan, names_of
-from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import DeliveryReport, Probe
 
@@ -79,7 +78,7 @@ def find_interruptions(
         stack.observed.logins.get(plan.cluster.name, LoginsView()),
         endpoints_before(plan),
     )
-    seen = judge(view, before).without(view.down)
+    seen = from_probes(view, before).without(view.down)
     stopping = {*steps.stopping}
     staying = [each for name, each in plan.members.items() if name in stopping & {*before}]
     replaced = replaced_members(stack) & {*names_of(staying)}
@@ -115,14 +114,6 @@ def is_decided_later(step: Interruption, patroni: Reach | Unchecked) -> bool:
     return bool(step.arriving) and isinstance(patroni, Reach) and not patroni.uses_proxies
 
 
-def find_unread_scopes(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]:
-    """Return the scopes that may be in use and are not accepted, if the keys could not be read."""
-    if not (reading.error or reading.is_stale):
-        return []
-    expected = unread_keys.expected_scopes(reading, unread_keys.declared_prefixes(plan))
-    return [e for e in expected if not is_accepted(e.prefix, plan.cluster.settings.accept_demotion)]
-
-
 def assume_primaries(reading: ScopesReading, earlier: ScopesReading) -> ScopesReading:
     """Give each scope a leading member, even if its primary's keys are briefly missing.
 
@@ -146,7 +137,7 @@ def _find_primary(scope: Scope) -> str:
     return scope.leader or next((each.name for each in scope.servers if each.is_primary), "")
 
 
-def judge(view: LoginsView, voters: Mapping[str, str]) -> Reachability:
+def from_probes(view: LoginsView, voters: Mapping[str, str]) -> Reachability:
     """Return which of the `voters` each Patroni can reach, according to its server's probes.
 
     `voters` maps names to endpoints.
@@ -159,6 +150,8 @@ def judge(view: LoginsView, voters: Mapping[str, str]) -> Reachability:
             found.append(_judge_probe(scope, member, *probed, voters))
         elif silent := login_verdicts.silent_servers(scope, member, view):
             found += (Unchecked(scope, member.name, Obstacle.SERVER_FAILS, *e) for e in silent)
+        elif login_verdicts.is_unlisted_leader(scope, member, view):
+            found.append(Unchecked(scope, member.name, Obstacle.UNLISTED_LEADER, member.hosts[0]))
         else:
             found.append(Unchecked(scope, member.name, Obstacle.NOT_IN_HOSTS))
     return Reachability(

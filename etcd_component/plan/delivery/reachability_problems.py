@@ -69,7 +69,7 @@ def objections_to_disconnect(
 ) -> Iterator[Objection]:
     """Object to closing the connections of a Patroni that can open no new one to any voter."""
     view = stack.observed.logins.get(plan.cluster.name, LoginsView())
-    seen = reachability.judge(view, reachability.endpoints_before(plan)).without(view.down)
+    seen = reachability.from_probes(view, reachability.endpoints_before(plan)).without(view.down)
     skipped = _find_failing_logins(stack, plan)
     for each in seen.reaches:
         if each.depends_on(()) and each.scope.prefix not in skipped:
@@ -200,7 +200,7 @@ def _find_failing_logins(stack: StackPlan, plan: ClusterPlan) -> set[str]:
 def _has_no_connection(patroni: Reach | Unchecked) -> bool:
     if isinstance(patroni, Reach):
         return not patroni.reached
-    return patroni.obstacle is Obstacle.SERVER_FAILS
+    return patroni.obstacle in {Obstacle.SERVER_FAILS, Obstacle.UNLISTED_LEADER}
 
 
 def _warn_of_late_refusal(
@@ -273,7 +273,7 @@ def _describe_obstacle(who: str, patroni: Unchecked) -> str:
             )
         case Obstacle.REAL_PROXY:
             return f"{who} on {patroni.address} connects through a proxy"
-        case Obstacle.NOT_IN_HOSTS:
+        case Obstacle.UNLISTED_LEADER | Obstacle.NOT_IN_HOSTS:
             return f"the server of {who} is not in the client's `hosts`"
 
 
@@ -282,6 +282,16 @@ def advise_on_use_proxies(servers: Sequence[str]) -> Remedy:
     words = (
         f"delete any `use_proxies` from Patroni's configuration on {join_words(servers)}, and"
         f" restart Patroni there in a pause, because a reload keeps that setting ({BEFORE_RESTART})"
+    )
+    return by_hand(Action.OTHER, words)
+
+
+def advise_on_unlisted_leader(address: str) -> Remedy:
+    """Return the ways to a primary that can be checked. `address` is the one that it advertises."""
+    words = Text(
+        "add {address} to the client's `hosts` and run {pulumi:up} without other edits, or move the"
+        " primary to a listed server with `patronictl switchover`",
+        address=address,
     )
     return by_hand(Action.OTHER, words)
 
@@ -299,6 +309,8 @@ def advise_all(endangered: Endangered) -> Remedy:
                 address=address,
             )
             remedies.append(by_hand(Action.LOOK, words))
+        elif isinstance(patroni, Unchecked) and patroni.obstacle is Obstacle.UNLISTED_LEADER:
+            remedies.append(advise_on_unlisted_leader(address))
         else:
             bound.append(address)
     if bound:

@@ -4,7 +4,8 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 
-from etcd_component.shared.patroni.acceptance import is_accepted
+from etcd_component.plan.patroni import judge
+from etcd_component.plan.patroni.judge import Harm
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.shared.protocol.delivery import ProbeFailure
 from etcd_component.shared.protocol.endpoint import Endpoint
@@ -26,15 +27,10 @@ class Interruption:
         """Name the step for a message, as in "the restart of etcd-1"."""
         return f"the {self.noun} of {join_words(self.voters)}"
 
-    def concerns(self, scope: Scope, *, is_primary: bool) -> bool:
-        """Return whether a Patroni needs another voter for this step.
-
-        A brief gap harms only a primary, and not even that in a pause or in the failsafe mode. A
-        Patroni that loses its last voter for good stays cut off, so nothing excuses that.
-        """
-        if self.is_brief:
-            return is_primary and not (scope.stays_paused or scope.is_failsafe)
-        return bool(self.voters)
+    @property
+    def harm(self) -> Harm:
+        """What the step does to a Patroni that reaches no other voter."""
+        return Harm.BRIEF_GAP if self.is_brief else Harm.LOSS
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,7 +78,10 @@ class Obstacle(Enum):
     """Its server is in `hosts`, but does not answer or could not probe."""
     START_UNKNOWN = auto()
     """It has `use_proxies` without a real proxy, and its files have changed since its start."""
+    UNLISTED_LEADER = auto()
+    """It leads a scope whose client has `hosts`, and those lack its machine."""
     NOT_IN_HOSTS = auto()
+    """It is another Patroni outside `hosts`, or runs in a container."""
     REAL_PROXY = auto()
 
     @property
@@ -120,13 +119,17 @@ class Reachability:
             *(each for each in self.reaches if each.depends_on(step.voters)),
             *(each for each in self.unchecked if not each.obstacle.is_lasting),
         ]
-        return [each for each in exposed if step.concerns(each.scope, is_primary=each.is_primary)]
+        return [
+            each
+            for each in exposed
+            if step.voters and judge.harms_member(step.harm, each.scope, is_primary=each.is_primary)
+        ]
 
     def excluding(self, accepted: Collection[str]) -> "Reachability":
         """Return a copy without the scopes of `etcd_accept_demotion`."""
         return Reachability(
-            [each for each in self.reaches if not is_accepted(each.scope.prefix, accepted)],
-            [each for each in self.unchecked if not is_accepted(each.scope.prefix, accepted)],
+            [each for each in self.reaches if not judge.may_harm(each.scope.prefix, accepted)],
+            [each for each in self.unchecked if not judge.may_harm(each.scope.prefix, accepted)],
         )
 
     def without(self, down: Collection[str]) -> "Reachability":

@@ -13,6 +13,7 @@ from etcd_component.advice.text import Text, join
 from etcd_component.plan import recovery
 from etcd_component.plan.delivery import login_verdicts, tokens, verification
 from etcd_component.plan.delivery.login_verdicts import Patroni, Trial, Verdict, trials_of
+from etcd_component.plan.delivery.reachability_problems import advise_on_unlisted_leader
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -48,14 +49,9 @@ def objections(
             scopes=_join_scope_names(silent),
             members=join_words(each.member.name for each in silent),
         )
-        failed = {
-            address: str(verification.failed_visit_obstacle(address, error))
-            for each in silent
-            for address, error in login_verdicts.silent_servers(each.scope, each.member, seen)
-        }
         ttl = max(each.scope.ttl for each in silent)
         expiry = f"If Patroni no longer runs there, wait up to {ttl} s for its key to expire"
-        ways = [*verification.merged_lines(failed.items()), expiry]
+        ways = [*_advise_on_silent(seen, silent), expiry]
         yield Objection(text, _scopes_of(silent), [*ways, _NO_PAUSE])
 
 
@@ -100,6 +96,21 @@ def fault(trial: Trial) -> str:
     if trial.login.is_rejected:
         return f"the stored login of Patroni on {trial.address} fails ({trial.login.error})"
     return f"Patroni on {trial.address} was not seen to load its files since they changed"
+
+
+def _advise_on_silent(seen: LoginsView, silent: list[Patroni]) -> Iterator[str]:
+    """Yield a line for each server that does not answer, and for each leader outside `hosts`."""
+    failed: dict[str, str] = {}
+    for each in silent:
+        if servers := login_verdicts.silent_servers(each.scope, each.member, seen):
+            failed |= {at: str(verification.failed_visit_obstacle(at, why)) for at, why in servers}
+        else:
+            yield Text(
+                "No server in `hosts` runs the primary {name}; {advice}",
+                name=each.member.name,
+                advice=advise_on_unlisted_leader(each.member.hosts[0]),
+            )
+    yield from verification.merged_lines(failed.items())
 
 
 def _is_at_risk(stack: StackPlan, plan: ClusterPlan) -> bool:

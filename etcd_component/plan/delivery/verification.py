@@ -16,7 +16,7 @@ from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
 from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations, DeliveryPlan
-from etcd_component.shared.patroni.acceptance import is_accepted
+from etcd_component.plan.patroni import judge
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol import delivery
 from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport, FoundSettings
@@ -111,10 +111,11 @@ def all_obstacles(
     unasked = DeliveryReport(client.name, "it was not asked", has_answered=False)
     reports = dict.fromkeys(listed, unasked) | {**reports}
     scopes = scopes_of(client.kind, client.permission.key, reading)
+    keyless = _servers_without_key(client, reports, reading)
     found = [
         replace(each, prefixes=each.prefixes or _served_by(address, client, scopes))
         for address, report in reports.items()
-        for each in _server_obstacles(client, address, report, successor)
+        for each in _server_obstacles(client, address, report, successor, keyless)
     ]
     if client.delivery and not client.delivery.is_complete:
         text = f"some `hosts` of {client.name} are unknown"
@@ -171,7 +172,7 @@ def is_waived(obstacle: ServerObstacle, accepted: Collection[str]) -> bool:
     A pause does not count: it only defers the demotion, and does not protect vip-manager.
     """
     prefixes = obstacle.prefixes
-    return bool(prefixes) and all(is_accepted(each, accepted) for each in prefixes)
+    return bool(prefixes) and all(judge.may_harm(each, accepted) for each in prefixes)
 
 
 def scopes_of(kind: str, keys: str, reading: ScopesReading) -> list[Scope]:
@@ -186,17 +187,18 @@ def own_programs(reports: Iterable[DeliveryReport]) -> list[ClientProgram]:
     return [each for report in reports for each in report.programs if not each.is_foreign]
 
 
-def failed_visit_obstacle(address: str, error: str) -> ServerObstacle:
+def failed_visit_obstacle(address: str, error: str, *, may_delete: bool = False) -> ServerObstacle:
     """Return the obstacle for a server that could not be inspected.
 
     The obstacle names the cause if that is known, such as a wrong host key or a failing sudo.
-    Otherwise it says that the server does not answer.
+    Otherwise it says that the server does not answer. Only with `may_delete` does it offer to
+    delete the server from `hosts`, because no update checks a Patroni outside them.
     """
     if isinstance(error, Failure) and error.kind is not Kind.UNCLEAR:
         return _obstacle(
             address, Reason.NO_ANSWER, join(": ", [address, error.problem]), error.remedy
         )
-    fix = "bring it back, or delete it from `hosts` if it is gone"
+    fix = "bring it back" + (", or delete it from `hosts` if it is gone" if may_delete else "")
     text = Text("{address} does not answer ({error})", address=address, error=error)
     return _obstacle(address, Reason.NO_ANSWER, text, fix)
 
@@ -216,6 +218,21 @@ def _served_by(address: str, client: Client, scopes: Sequence[Scope]) -> tuple[s
     if client.kind != PATRONI:
         return ()
     return tuple(s.prefix for s in scopes if any(address in each.hosts for each in s.servers))
+
+
+def _servers_without_key(client: Client, reports: Reports, reading: ScopesReading) -> set[str]:
+    """Return the client's servers on which no Patroni that has a member key can run."""
+    if client.kind != PATRONI:
+        return {*reports}
+    if not reading.is_current:
+        return set()
+    programs, taken = own_programs(reports.values()), set[str]()
+    for scope in scopes_of(PATRONI, client.permission.key, reading):
+        for member in scope.servers:
+            if not any(_accounts_for(each, scope, member) for each in programs):
+                # A member that advertises another name than in `hosts` may run on any server.
+                taken |= reports.keys() & member.hosts or reports.keys()
+    return reports.keys() - taken
 
 
 def _all_prefixes(client: Client, reports: Reports, scopes: Sequence[Scope]) -> tuple[str, ...]:
@@ -238,10 +255,14 @@ def _obstacle(
 
 
 def _server_obstacles(
-    client: Client, address: str, report: DeliveryReport, successor: Successor
+    client: Client,
+    address: str,
+    report: DeliveryReport,
+    successor: Successor,
+    keyless: Collection[str],
 ) -> Iterator[ServerObstacle]:
     if not report.has_answered:
-        yield failed_visit_obstacle(address, report.error)
+        yield failed_visit_obstacle(address, report.error, may_delete=address in keyless)
     elif programs := own_programs([report]):
         for program in programs:
             if found := _judge_program(client, address, program, report.error, successor):
@@ -342,7 +363,7 @@ def _key_obstacles(
 
     The obstacle applies to the whole prefix, which may have more scopes than `known`.
     """
-    if reading.error or reading.is_stale:
+    if not reading.is_current:
         fix: str = Text("correct what {etcd-cluster:status} reports")
     elif _may_hide_scopes(keys, reading):
         fix = "give each scope a client with its exact prefix"

@@ -11,9 +11,8 @@ from etcd_component.advice.text import Text, join
 from etcd_component.plan import recovery
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.delivery import coverage, early_edits, lockouts
-from etcd_component.plan.engine import review_scope
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import connections, logins, settings, unread_keys
+from etcd_component.plan.patroni import connections, judge, logins, settings, unread_keys
 from etcd_component.plan.patroni.instructions import (
     Instructions,
     name_scopes,
@@ -21,21 +20,13 @@ from etcd_component.plan.patroni.instructions import (
     note_late_pause,
     setting_to_accept,
 )
+from etcd_component.plan.patroni.judge import Harm
 from etcd_component.plan.patroni.risk import Certain, Objection, Possible, Risk
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
-from etcd_component.shared.operations.operations import Operation
-from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
-from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.text.words import join_words
 
 _NEXT_LINE = ".\n  "
-_NO_DELETION = frozenset({Operation.DESTROY, Operation.SHRINK, Operation.ADOPTION})
-"""The operations during which an undeclared cluster does not count as a new deletion.
-
-After a destroy or a shrink has begun, the cluster may be half deleted already. During an adoption,
-a deletion only returns the cluster to the tool that ran it before.
-"""
 
 
 def judges_edit(plan: ClusterPlan) -> bool:
@@ -57,23 +48,15 @@ def is_judged(stack: StackPlan, plan: ClusterPlan) -> bool:
     seen = stack.observed.patroni.get(plan.cluster.name)
     if seen is None or seen.reading.doubt or plan.may_recover_cluster:
         return False
-    return 0 < len(seen.live) == len(seen.reading.scopes)
-
-
-def deleted_clusters(stack: StackPlan) -> list[ClusterRecord]:
-    """Return the clusters that the update begins to delete."""
-    previous = review_scope.records_under_review(stack)
-    members = (each for each in previous.instances.values() if each.is_present)
-    names = {each.cluster for each in members if not each.retained}
-    records = map(previous.cluster, sorted(names - {each.cluster.name for each in stack.clusters}))
-    return [each for each in records if not each.under_way & _NO_DELETION]
+    return 0 < len(judge.running(seen.reading)) == len(seen.reading.scopes)
 
 
 def refuse_certain(stack: StackPlan) -> Iterator[Message]:
-    """Refuse to cut off a live scope, unless its demotion is accepted or a pause suffices."""
+    """Refuse an edit that cuts a protected scope off, or may end a login in `hosts`."""
     for plan in stack.clusters:
         for risk, scopes in _scopes_by_risk(stack, plan).items():
-            if not (exposed := _unprotected_scopes(plan, risk, scopes)):
+            harmed = (each for each in scopes if judge.harms(_harm_of(risk), each))
+            if not (exposed := judge.protected(harmed, plan.cluster.settings.accept_demotion)):
                 continue
             if isinstance(risk, Certain):
                 if not risk.has_begun:
@@ -93,61 +76,13 @@ def objections_to_pending_settings(
     if seen is None or not steps.stopping:
         return
     found: dict[Certain, list[Scope]] = defaultdict(list)
-    for scope in seen.live:
+    for scope in judge.harmed(Harm.OPEN_GAP, seen.reading):
         for risk in settings.risks(plan, seen, scope):
-            if isinstance(risk, Certain) and risk.has_begun and not scope.stays_paused:
+            if isinstance(risk, Certain) and risk.has_begun:
                 found[risk].append(scope)
     for risk, scopes in found.items():
         ways = [*Instructions(stack, plan).ways_around(risk, scopes), *note_late_pause(scopes)]
         yield Objection(_describe_certain(risk, scopes), scopes, ways)
-
-
-def refuse_deletion_in_use(stack: StackPlan) -> Iterator[Message]:
-    """Refuse to delete a cluster while a scope depends on it, or may do so unseen.
-
-    A cluster without a quorum serves no Patroni, so its deletion only gets a warning.
-    """
-    for record in deleted_clusters(stack):
-        if (seen := stack.observed.patroni.get(record.name)) is None:
-            continue
-        place, accepted = f"cluster {record.name}", record.declared.get("accept_demotion", ())
-        in_use = [each for each in seen.live if not each.stays_paused]
-        if seen.is_unread and not seen.write_obstacle:
-            prefixes = unread_keys.recorded_prefixes(record)
-            in_use = unread_keys.expected_scopes(seen.reading, prefixes)
-        if exposed := [each for each in in_use if not is_accepted(each.prefix, accepted)]:
-            way = (
-                "first stop Patroni, or pause and move it as `etcd-cluster help move-patroni` says"
-            )
-            text = Coded(
-                "deletion-demotes-primary",
-                "{demotes}, because the cluster is deleted",
-                demotes=_describe_demotion(exposed),
-            )
-            if seen.is_unread:
-                way = unread_keys.FIND_CAUSE
-                text = Coded(
-                    "deletion-with-unread-keys",
-                    "it is deleted, but Patroni in {scopes} may still use it, and its keys cannot"
-                    " be read: {doubt}",
-                    scopes=name_scopes(exposed),
-                    doubt=seen.reading.doubt,
-                )
-            advice = Text(
-                "{way}. To accept the demotion, declare the cluster with {accept} for one more"
-                " update",
-                way=way,
-                accept=setting_to_accept((each.name for each in exposed), accepted),
-            )
-            yield Message.refusal(place, text, by_hand(Action.UNDO_EDIT, advice))
-        elif doubt := seen.reading.doubt:
-            text = Coded(
-                "deletion-may-demote-primary",
-                "it is deleted, and whether Patroni still uses it is unknown: {doubt}",
-                doubt=doubt,
-            )
-            check = by_hand(Action.DECIDE, "make sure that none does, or it loses its primary")
-            yield Message.warning(place, text, check, rank=Rank.URGENT)
 
 
 def warn_of_possible(stack: StackPlan) -> Iterator[Message]:
@@ -164,7 +99,7 @@ def warn_of_unjudged(stack: StackPlan) -> Iterator[Message]:
     """Warn where the checks may have missed a scope."""
     for plan in stack.clusters:
         seen = stack.observed.patroni.get(plan.cluster.name, PatroniView(ScopesReading()))
-        if unread_keys.declared_prefixes(plan) and not seen.live:
+        if unread_keys.declared_prefixes(plan) and not judge.running(seen.reading):
             for risk in settings.election_risks(plan, seen, Scope("")):
                 if not risk.has_begun:
                     text = Coded(
@@ -196,7 +131,7 @@ def _scopes_by_risk(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scop
         ClientCommands.from_plan(stack, plan),
     )
     found: dict[Risk, list[Scope]] = defaultdict(list)
-    if seen and seen.in_use:
+    if seen and (in_use := judge.in_use(seen.reading)):
         is_recovery = recovery.recovers_cluster(stack, plan)
         common = {
             each: [*connections.risks(plan, commands, is_delivered=each, is_recovery=is_recovery)]
@@ -207,24 +142,18 @@ def _scopes_by_risk(stack: StackPlan, plan: ClusterPlan) -> dict[Risk, list[Scop
         users = None
         if edits_logins and logins.may_change(plan):
             users = logins.Logins(plan, seen, commands, servers)
-        for scope in seen.in_use:
+        for scope in in_use:
             of_users = users.risks(scope) if users else ()
             of_connections = common[bool(coverage.delivering_clients(plan, scope.prefix))]
             for risk in (*settings.risks(plan, seen, scope), *of_users, *of_connections):
-                if scope.is_live or _ends_hosted_login(risk):
+                if scope.servers or _harm_of(risk) is Harm.LOSS:
                     found[risk].append(scope)
     return found
 
 
-def _ends_hosted_login(risk: Risk) -> bool:
-    return bool(risk.locked_out if isinstance(risk, Certain) else risk.unverified)
-
-
-def _unprotected_scopes(plan: ClusterPlan, risk: Risk, scopes: Sequence[Scope]) -> list[Scope]:
-    """Return the scopes for which neither a pause nor `etcd_accept_demotion` waives a refusal."""
-    accepted = plan.cluster.settings.accept_demotion
-    exposed = (each for each in scopes if _ends_hosted_login(risk) or not each.stays_paused)
-    return [each for each in exposed if not is_accepted(each.prefix, accepted)]
+def _harm_of(risk: Risk) -> Harm:
+    ends_hosted_login = risk.locked_out if isinstance(risk, Certain) else risk.unverified
+    return Harm.LOSS if ends_hosted_login else Harm.OPEN_GAP
 
 
 def _refusal(
@@ -259,8 +188,8 @@ def _refusal_with_ways(
         (each.name for each in scopes), plan.cluster.settings.accept_demotion
     )
     last = Coded("accept-demotion", "To accept the demotion, set {setting}", setting=accept)
-    stays_paused = any(each.stays_paused for each in scopes)
-    in_pause = ["A pause only defers the harm to the resume"] if stays_paused else []
+    is_paused = any(map(judge.is_paused, scopes))
+    in_pause = ["A pause only defers the harm to the resume"] if is_paused else []
     lines = [*ways, *note_blocked_recovery(plan), *in_pause, last]
     return Message.refusal(plan.place, text, by_hand(Action.DECIDE, join(_NEXT_LINE, lines)))
 
@@ -279,7 +208,7 @@ def _warnings(
         yield text, join(_NEXT_LINE, [*unverified, *steps.how_to_rule_out(risk, scopes)])
         return
     who = [f"Patroni is locked out on {join_words(risk.locked_out)}"] if risk.locked_out else []
-    if paused := [each for each in scopes if each.stays_paused]:
+    if paused := [each for each in scopes if judge.is_paused(each)]:
         text = Coded(
             "demotion-after-pause",
             "{demotes} if the pause ends too early, because {cause}",
@@ -287,7 +216,7 @@ def _warnings(
             cause=risk.cause,
         )
         yield text, join(_NEXT_LINE, [*who, *steps.steps_in_pause(risk, paused)])
-    if others := [each for each in scopes if not each.stays_paused]:
+    if others := [each for each in scopes if not judge.is_paused(each)]:
         yield (
             _describe_certain(risk, others),
             join(_NEXT_LINE, [*who, *steps.steps_without_pause(risk, others)]),

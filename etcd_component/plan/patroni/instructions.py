@@ -12,6 +12,7 @@ from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
 from etcd_component.advice.text import Text, parameter
 from etcd_component.plan.access.client_commands import name_vip_manager
 from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import judge
 from etcd_component.plan.patroni.risk import RESUME, Certain, Possible
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.operations.operations import MAY_RECOVER
@@ -31,7 +32,7 @@ class Instructions:
 
     def how_to_rule_out(self, risk: Possible, scopes: Sequence[Scope]) -> list[str]:
         """Return the steps that rule a risk out."""
-        is_paused = bool(scopes) and all(each.stays_paused for each in scopes)
+        is_paused = bool(scopes) and all(map(judge.is_paused, scopes))
         if risk.needs_writes and self._seen.write_obstacle and not is_paused:
             return [f"{self._no_pause}. Until that has ended, leave out any edit that can wait"]
         check = risk.check

@@ -13,9 +13,9 @@ from etcd_component.advice.database_servers import IF_CUT_OFF
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
+from etcd_component.plan.patroni import judge
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.discovery import discovery_seconds
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
@@ -31,16 +31,13 @@ _WHILE_WAITING = (
 
 
 def scopes_to_wait_for(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]:
-    """Return the scopes to wait for.
-
-    A scope counts even if its members are late in renewing their keys, because they may come back.
-    """
+    """Return the protected scopes that run, or a stand-in if they may run unseen."""
     settings = plan.cluster.settings
     used = [each for each in reading.scopes if each.servers]
     if used or not (reading.error or reading.skipped):
-        return [each for each in used if not is_accepted(each.prefix, settings.accept_demotion)]
-    declared = settings.patroni_prefixes
-    is_expected = any(not is_accepted(each, settings.accept_demotion) for each in declared) or (
+        return judge.protected(used, settings.accept_demotion)
+    declared = [Scope(each) for each in settings.patroni_prefixes]
+    is_expected = judge.protected(declared, settings.accept_demotion) or (
         settings.pigsty_paths and not declared
     )
     return [_UNREAD] if is_expected else []

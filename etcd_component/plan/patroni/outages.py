@@ -10,8 +10,9 @@ from etcd_component.etcd_api.quorum import quorum
 from etcd_component.plan import recovery
 from etcd_component.plan.delivery import tokens
 from etcd_component.plan.engine.replace_option import replaced_members
-from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import judge
 from etcd_component.plan.patroni.instructions import Instructions, name_scopes
+from etcd_component.plan.patroni.judge import Harm
 from etcd_component.plan.patroni.risk import RESUME, Objection
 from etcd_component.plan.types import ClusterPlan, StackPlan, names_of
 from etcd_component.shared.patroni.scope import Scope
@@ -26,7 +27,8 @@ def objections(
     """Object to a restore, and to a restart or a move that leaves no quorum."""
     if (seen := stack.observed.patroni.get(plan.cluster.name)) is None:
         return
-    exposed, advice = _unpaused_primaries(seen), Instructions(stack, plan)
+    exposed = judge.harmed(Harm.LONG_GAP if plan.restore else Harm.BRIEF_GAP, seen.reading)
+    advice = Instructions(stack, plan)
     if plan.restore:
         # A restore that has begun counts too, as long as the former data is still served.
         is_done = plan.restore.wanted.done_on or recovery.is_certain(plan)
@@ -39,7 +41,6 @@ def objections(
             )
             yield Objection(text, exposed, advice.how_to_pause(exposed))
         return
-    exposed = [each for each in exposed if not each.is_failsafe]
     if exposed and (names := _find_stops_without_quorum(stack, plan, steps.stopping)):
         others = [] if seen.write_obstacle else [_FAILSAFE]
         yield Objection(_describe(names, exposed), exposed, advice.how_to_pause(exposed, *others))
@@ -50,7 +51,7 @@ def warn_of_cure(stack: StackPlan, plan: ClusterPlan) -> Iterator[Message]:
     seen = stack.observed.patroni.get(plan.cluster.name)
     if seen is None or plan.restore or not recovery.ends_alarm(stack, plan):
         return
-    exposed = [each for each in _unpaused_primaries(seen) if not each.is_failsafe]
+    exposed = judge.harmed(Harm.BRIEF_GAP, seen.reading)
     stopping = tokens.stopping_voters(stack, plan, seen.down)
     if exposed and (names := _find_stops_without_quorum(stack, plan, stopping)):
         words = Text("the update goes on to end the alarm, so run {etcd-cluster:status} afterwards")
@@ -64,7 +65,7 @@ def remind_of_pause(stack: StackPlan, plan: ClusterPlan) -> Iterator[Message]:
     seen = stack.observed.patroni.get(plan.cluster.name)
     if seen is None or plan.restore:
         return  # The steps for clients after a restore include the end of the pause.
-    paused = [each for each in seen.live if each.stays_paused]
+    paused = [*filter(judge.is_paused, judge.running(seen.reading))]
     if paused and _find_stops_without_quorum(stack, plan, recovery.classify(stack, plan).stopping):
         text = Coded(
             "pause-covers-outage",
@@ -84,15 +85,6 @@ def _describe(stopping: Sequence[str], scopes: Sequence[Scope]) -> Coded:
         names=join_words(stopping),
         scopes=name_scopes(scopes),
     )
-
-
-def _unpaused_primaries(seen: PatroniView) -> list[Scope]:
-    running = (each for each in seen.live if not each.stays_paused)
-    return [
-        each
-        for each in running
-        if each.leader or any(server.is_primary and server.is_running for server in each.servers)
-    ]
 
 
 def _find_stops_without_quorum(

@@ -6,7 +6,8 @@ steps of a recovery (`plan.recovery`) are exempt.
 
 An *objection* is one reason why that does not hold. The update is then refused, or else *deferred*:
 it does only the work that brings back a member or a login, and then fails. An edit that cuts
-Patroni off whenever it is applied is refused earlier, by `demotions`.
+Patroni off whenever it is applied is refused earlier, by `demotions`. Each source of objections
+names its harm to `judge`, which decides on the scopes that suffer.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -20,11 +21,10 @@ from etcd_component.plan import recovery
 from etcd_component.plan.delivery import reachability_problems, stored_logins, tokens
 from etcd_component.plan.delivery.types import Deferral
 from etcd_component.plan.engine.review_scope import advise_on_other_clusters
-from etcd_component.plan.patroni import demotions, outages, unread_keys, visible_learners
+from etcd_component.plan.patroni import demotions, judge, outages, unread_keys, visible_learners
 from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.values.times import format_utc
 from etcd_component.text.words import join_words
@@ -131,7 +131,7 @@ def _find_blocking(
     """Return the objections, each with only the scopes whose demotion is not accepted."""
     accepted = plan.cluster.settings.accept_demotion
     narrowed = (
-        replace(each, scopes=[s for s in each.scopes if not is_accepted(s.prefix, accepted)])
+        replace(each, scopes=judge.protected(each.scopes, accepted))
         for each in _find_objections(stack, plan, sources)
     )
     return [each for each in narrowed if each.scopes]

@@ -1,17 +1,16 @@
 """The objection to an update of a cluster whose keys cannot be read, if Patroni may use it."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.plan import recovery
 from etcd_component.plan.delivery import rotations
-from etcd_component.plan.patroni import settings
+from etcd_component.plan.patroni import judge, settings
 from etcd_component.plan.patroni.instructions import name_scopes
 from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.state.records.cluster import ClusterRecord
 
 FIND_CAUSE = Text("{etcd-cluster:status} shows why they cannot be read, and how to correct that")
@@ -22,9 +21,9 @@ def objections(
 ) -> Iterator[Objection]:
     """Object to ordinary steps and harmful settings, which nothing shows to be safe."""
     seen = stack.observed.patroni.get(plan.cluster.name)
-    if seen is None or not seen.is_unread:
+    if seen is None:
         return
-    scopes = expected_scopes(seen.reading, declared_prefixes(plan))
+    scopes = judge.unread(seen.reading, declared_prefixes(plan))
     if not steps.has_ordinary:
         scopes = [each for each in scopes if settings.has_new_risk(plan, seen, each)]
     if scopes:
@@ -37,17 +36,6 @@ def objections(
         )
         # The status knows no cluster whose adoption has not begun.
         yield Objection(text, scopes, ["correct that first" if plan.adopting else FIND_CAUSE])
-
-
-def expected_scopes(reading: ScopesReading, prefixes: Iterable[str]) -> list[Scope]:
-    """Return the scopes that may be in use, from former keys and the prefixes of clients.
-
-    A client stands for one scope with Patroni's default times, unless the former keys show the
-    scopes below its prefix.
-    """
-    seen = [each for each in reading.scopes if each.servers or each.has_pause]
-    unseen = (key for key in prefixes if not any(each.prefix.startswith(key) for each in seen))
-    return [*seen, *(Scope(key, name=key) for key in dict.fromkeys(unseen))]
 
 
 def declared_prefixes(plan: ClusterPlan) -> list[str]:

@@ -11,7 +11,9 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
 from etcd_component.plan import recovery
 from etcd_component.plan.engine.replace_option import replaced_members
+from etcd_component.plan.patroni import judge
 from etcd_component.plan.patroni.instructions import Instructions
+from etcd_component.plan.patroni.judge import Harm
 from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan, names_of
 from etcd_component.shared.observation.member import ObservedMember
@@ -24,7 +26,7 @@ def objections(
 ) -> Iterator[Objection]:
     """Object to stopping a voter while a running Patroni can pick a learner instead."""
     seen = stack.observed.patroni.get(plan.cluster.name)
-    if seen is None or not (exposed := [each for each in seen.live if not each.stays_paused]):
+    if seen is None or not (exposed := judge.harmed(Harm.OPEN_GAP, seen.reading)):
         return
     for learner in filter(learners.can_be_picked, seen.learners):
         if voters := _find_voters_stopping_beside(stack, plan, learner, steps.stopping):

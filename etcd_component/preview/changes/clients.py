@@ -16,9 +16,11 @@ from etcd_component.plan.access.client_commands import ClientCommands, clients_o
 from etcd_component.plan.access.types import ClientNeed
 from etcd_component.plan.delivery.verification import scopes_of
 from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.patroni import judge
 from etcd_component.plan.pki.trust_change import depends_only_on_files
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.patroni.compatibility import survives_a_stalled_leader
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.text.words import join_words
 
 
@@ -151,7 +153,8 @@ def announce_connection_resets(
     """
     change = plan.trust_change
     is_watched = change.voters[1:] and (change.at_install or change.at_restart)
-    is_settled = seen and not seen.reading.doubt and all(s.prefix in proven for s in seen.live)
+    unproven = seen and [each for each in judge.running(seen.reading) if each.prefix not in proven]
+    is_settled = seen and not (seen.reading.doubt or unproven)
     if not is_watched or is_settled:
         return ""
     spared = ""
@@ -173,9 +176,10 @@ def _feasible_steps(
     """
     others = [each for each in steps if not each.pauses]
     # A half-done restore may have stopped the members. Patroni cannot be paused then, so omit that
-    # step unless a scope is seen to be live.
-    is_restoring = plan.restore and plan.restore.begun_at and not (seen and seen.live)
-    if len(others) == len(steps) or is_restoring or (seen and seen.is_paused):
+    # step unless a scope is seen to run.
+    reading = seen.reading if seen else ScopesReading()
+    is_restoring = plan.restore and plan.restore.begun_at and not judge.running(reading)
+    if len(others) == len(steps) or is_restoring or judge.are_all_paused(reading):
         return others
     if seen and seen.write_obstacle:
         words = f"it cannot be paused while {seen.write_obstacle}, so it may demote its primary"

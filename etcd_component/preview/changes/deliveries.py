@@ -14,8 +14,8 @@ from etcd_component.plan.delivery.verification import (
     merged_lines,
     own_programs,
 )
+from etcd_component.plan.patroni import judge
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.protocol.delivery import PASSWORD, USER, ClientProgram, DeliveryReport
 from etcd_component.text.words import join_words, sentence, some_of
 
@@ -76,7 +76,12 @@ def describe_catch_up(plan: ClusterPlan, seen: Mapping[str, Reports]) -> str:
 def warn_of_unreached(plan: ClusterPlan, seen: Mapping[str, Reports]) -> Iterator[str]:
     """Warn of the servers that could not be inspected, in the same words as the update."""
     causes = {
-        server.address: str(failed_visit_obstacle(server.address, report.error))
+        server.address: str(
+            # A preview may not have read the keys, which show whether Patroni still runs there.
+            failed_visit_obstacle(
+                server.address, report.error, may_delete=client.kind != table.PATRONI
+            )
+        )
         for client in plan.delivery.clients
         for server in (client.delivery.servers if client.delivery else ())
         if (report := seen.get(client.name, {}).get(server.address)) and not report.has_answered
@@ -95,7 +100,7 @@ def _describe_lifetime(plan: ClusterPlan, client: Client) -> str:
     if client.kind not in {table.PATRONI, table.VIP_MANAGER}:
         verb = "use" if client.delivery and client.delivery.unit else "have"
         return f"stay valid until all servers {verb} the new ones"
-    if is_accepted(client.permission.key.removesuffix("leader"), accepted):
+    if judge.may_harm(client.permission.key.removesuffix("leader"), accepted):
         return "end even if a server still needs them, because a demotion is accepted"
     # The client's prefix may cover several scopes, as for a namespace or Citus groups. The demotion
     # may be accepted for only some of them, so name those as exceptions.

@@ -15,10 +15,10 @@ from typing import NamedTuple
 from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.model import Client, Login, Node
 from etcd_component.plan.delivery import verification
+from etcd_component.plan.patroni import judge
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.delivery import request
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import (
     LOOK,
@@ -140,7 +140,7 @@ class Deployer:
         troubled = {
             each.prefix
             for at, each in replicas
-            if not (self._has_loaded(at, each) or is_accepted(each.prefix, self._accepted))
+            if not (self._has_loaded(at, each) or judge.may_harm(each.prefix, self._accepted))
         }
         self.spared |= {at for at, each in primaries if each.prefix in troubled}
         self._reload(targets, [(at, each) for at, each in primaries if each.prefix not in troubled])

@@ -124,9 +124,11 @@ class Scope:
         """Whether the members are paused and will stay so.
 
         The configuration counts too, because the members' keys still show the pause just after a
-        resume.
+        resume. Without a configuration, a member must show the pause, even if all are late.
         """
-        return not self.unpaused and self.is_paused is not False
+        if self.is_paused is None:
+            return not self.unpaused and any(each.is_paused for each in self.servers)
+        return self.is_paused and not self.unpaused
 
     def renewal_seconds(self, server: Server) -> int:
         """Return the longest time between two renewals of a healthy member.
@@ -166,9 +168,14 @@ class ScopesReading:
     """
 
     @property
+    def is_current(self) -> bool:
+        """Whether a quorum has answered. If not, `scopes` has at most former keys."""
+        return not (self.error or self.is_stale)
+
+    @property
     def doubt(self) -> str:
         """Why `scopes` may be incomplete or outdated; empty if the reading is reliable."""
-        if self.error or self.is_stale:
+        if not self.is_current:
             return self.error or "etcd has no quorum"
         if not self.skipped:
             return ""

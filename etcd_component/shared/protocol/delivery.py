@@ -75,6 +75,8 @@ class DeliveryRequest:
     """
     local_members: tuple[str, ...] = ()
     """The Patronis in `members` that advertise the address of this server."""
+    unmatched_hosts: tuple[str, ...] = ()
+    """Names and addresses that leaders advertise, and that are in no client's `hosts`."""
     probed_endpoints: tuple[str, ...] = ()
     """The voters, as `host:port`, that the server tries in parallel. Empty skips the probe."""
 
@@ -242,6 +244,8 @@ class DeliveryReport:
 
     Empty if the request has no `probed_endpoints`, or the guest could not inspect the server.
     """
+    own_hosts: tuple[str, ...] = ()
+    """Those of `DeliveryRequest.unmatched_hosts` that belong to this server."""
     is_cut_short: bool = False
     """Whether `error` has ended work that had begun, so that `written` may be incomplete."""
     sudo_warning: str = ""

@@ -157,6 +157,11 @@ class ClusterRecord:
 
     # ---- what the cluster runs with
 
+    @property
+    def accept_demotion(self) -> tuple[str, ...]:
+        """The `etcd_accept_demotion` of the last update."""
+        return tuple(self.declared.get("accept_demotion", ()))
+
     @cached_property
     def release(self) -> Release | None:
         """The release that the cluster runs; None without a member.

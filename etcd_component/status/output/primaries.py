@@ -8,8 +8,8 @@ from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.database_servers import IF_CUT_OFF, WITH_CONFIGURATION
 from etcd_component.advice.text import Text, join
+from etcd_component.plan.patroni import judge
 from etcd_component.plan.types import ClusterPlan, MemberAction
-from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.discovery import discovery_seconds
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.text.words import join_words, some_of
@@ -81,9 +81,9 @@ def find_lost_primaries(
         return []
     return [
         old.name
-        for old in before.scopes
+        for old in judge.protected(before.scopes, accepted)
         if has_primary(old) and not _has_stopped(old, None)
-        if not is_accepted(old.prefix, accepted) and _has_lost_primary(old, after, stopped)
+        if _has_lost_primary(old, after, stopped)
     ]
 
 
@@ -233,7 +233,7 @@ def describe_planned_destroy(cluster: str, reading: ScopesReading) -> str:
         return (
             reading.doubt and f"whether Patroni uses cluster {cluster} is unknown: {reading.doubt}"
         )
-    if reading.is_stale:
+    if not reading.is_current:
         names += ", to judge by keys that may be outdated"
     elif reading.skipped:
         names += f", and perhaps others: {reading.doubt}"

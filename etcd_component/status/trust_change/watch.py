@@ -12,6 +12,8 @@ from functools import partial
 from typing import Self
 
 from etcd_component.plan.delivery import invalidations
+from etcd_component.plan.patroni import judge
+from etcd_component.plan.patroni.judge import Harm
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.diagnosis.rejections import (
     HANDSHAKE,
@@ -20,7 +22,6 @@ from etcd_component.shared.diagnosis.rejections import (
     REVOKED,
     Rejection,
 )
-from etcd_component.shared.patroni.acceptance import is_accepted
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.shared.protocol.clients import DIVERT, RECONNECT, Handshakes
 from etcd_component.status.trust_change.members import Members
@@ -48,16 +49,16 @@ class TrustChangeWatch:
         *,
         restarts: bool,
         proven: Collection[str] = (),
-        pause_suffices: Callable[[str], bool] = lambda _: True,
+        harm_to: Callable[[str], Harm] = lambda _: Harm.OPEN_GAP,
     ) -> None:
         """Set up the checks.
 
         `restarts` says whether the change restarts each member; otherwise a changed member keeps
         its existing connections. The scopes with the `proven` prefixes are known to have the right
-        files, and are not checked. Nor is a paused scope, if `pause_suffices` is true for its
-        prefix.
+        files, and are not checked. `harm_to` returns what a failed change would do to the scope
+        with a prefix.
         """
-        self._pause_suffices = pause_suffices
+        self._harm_to = harm_to
         self._members, self._restarts, self._proven = members, restarts, proven
         self._settings = members.cluster.settings
         self._began: float | None = None
@@ -73,8 +74,8 @@ class TrustChangeWatch:
         cls, plan: ClusterPlan, members: Members, *, restarts: bool, proven: Collection[str]
     ) -> Self:
         """Return the watch for the change of TLS that this plan makes."""
-        suffices = partial(invalidations.pause_suffices, plan)
-        return cls(members, restarts=restarts, proven=proven, pause_suffices=suffices)
+        harm_to = partial(invalidations.harm_of_cut_off, plan)
+        return cls(members, restarts=restarts, proven=proven, harm_to=harm_to)
 
     def check(self, changed: Sequence[str], unchanged: Sequence[str]) -> None:
         """Check that the first voter in `unchanged` may get its new TLS settings.
@@ -143,19 +144,21 @@ class TrustChangeWatch:
         """Update the watched scopes, and return the prefixes of those that renew in time."""
         found = self._members.watch_renewals(self._unchanged[-1], seconds)
         self._doubt = found.reading.doubt
-        if found.reading.error or found.reading.is_stale:
+        if not found.reading.is_current:
             raise UnprovenError(self._doubt)
         if found.has_alarm:
             # Let the update go on without proof, because it may be what ends the alarm.
             raise UnprovenError("etcd has an alarm")
-        unproven = (each for each in found.reading.scopes if each.prefix not in self._proven)
-        for scope in (each for each in unproven if each.is_live):
-            is_covered = scope.stays_paused and self._pause_suffices(scope.prefix)
-            if is_covered or is_accepted(scope.prefix, self._settings.accept_demotion):
-                self._scopes.pop(scope.prefix, None)
-            else:
+        for scope in judge.running(found.reading):
+            if scope.prefix not in self._proven and self._must_protect(scope):
                 self._scopes[scope.prefix] = scope
+            else:
+                self._scopes.pop(scope.prefix, None)
         return found.renewing
+
+    def _must_protect(self, scope: Scope) -> bool:
+        is_accepted = judge.may_harm(scope.prefix, self._settings.accept_demotion)
+        return judge.harms(self._harm_to(scope.prefix), scope) and not is_accepted
 
     @property
     def _hosts(self) -> set[str]:

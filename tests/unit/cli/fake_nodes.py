@@ -32,6 +32,8 @@ class Nodes:
         return json.dumps(found | {"has_alarm": self.has_alarm})
 
     def run_agent(self, _node, words, _seconds, stdin):
+        if words[0] == "stored-scopes":
+            return json.dumps({"revision": 1, "scopes": []})
         command, name = words[0], words[words.index("--name") + 1]
         assert json.loads(stdin.splitlines()[0])["password"] not in " ".join(words)
         if command == "space":

@@ -7,6 +7,8 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.cli.commands import destroy, outputs, up
+from etcd_component.cli.stack import Stack
+from etcd_component.inventory import Configuration
 from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
@@ -65,7 +67,7 @@ def recording():
 @pytest.fixture
 def state(recording, monkeypatch):
     monkeypatch.setattr(dependent_units, "facts_of", lambda *_: None)
-    monkeypatch.setattr(destroy.scopes, "read_view", lambda *_, **__: UNUSED)
+    monkeypatch.setattr(destroy.patroni, "read_before_deletion", lambda _: UNUSED)
     return state_of(recording, FOREIGN)
 
 
@@ -192,12 +194,11 @@ def test_destroy_names_dependent_units_before_it_begins(state, capsys, monkeypat
 
 def test_destroy_names_the_live_scopes_in_its_question(state, capsys, monkeypatch):
     asked, found = [], tuple(parse_scopes(keys("db-1") | keys(prefix="/service/former/")))
-    readings = {"etcd": ScopesReading(found), "other": ScopesReading(error="no answer")}
+    down = PatroniView(ScopesReading(error="no answer"), lacks_quorum=True)
+    views = {"etcd": PatroniView(ScopesReading(found)), "other": down}
     monkeypatch.setattr(destroy, "pulumi", lambda *_, question, **__: asked.append(question))
     monkeypatch.setattr(logins, "problem", lambda login: "")
-    monkeypatch.setattr(
-        destroy.scopes, "read_view", lambda record, **_: PatroniView(readings[record.name])
-    )
+    monkeypatch.setattr(destroy.patroni, "read_before_deletion", lambda record: views[record.name])
     run("destroy", "prod", "--all", state=state)
     assert asked[0].endswith("and with it the etcd of the running PostgreSQL cluster main?")
     assert "whether Patroni uses cluster other is unknown" in capsys.readouterr().err
@@ -239,26 +240,54 @@ def test_destroy_refuses_a_cluster_in_use_by_default(capsys):
         (PatroniView(ScopesReading((scope(),))), False),
         (PatroniView(ScopesReading((scope("c", paused=True),))), False),
         (PatroniView(ScopesReading((scope("c", servers=()),))), False),
-        (PatroniView(ScopesReading((scope("c"),), is_stale=True)), False),
-        (PatroniView(ScopesReading((scope("c"),)), alarms=("NOSPACE",)), False),
-        (PatroniView(ScopesReading(error="no answer")), False),
+        (PatroniView(ScopesReading((scope("c"),), is_stale=True), lacks_quorum=True), False),
+        (PatroniView(ScopesReading((scope("c"),)), alarms=("NOSPACE",)), True),
+        (PatroniView(ScopesReading((scope("c"),), error="no answer")), True),
+        (PatroniView(ScopesReading((scope("c"),), error="no leader"), lacks_quorum=True), False),
     ],
 )
-def test_destroy_refuses_a_running_scope_that_can_be_paused(
-    state, capsys, monkeypatch, seen, is_refused
-):
-    def read_view(record, *, with_health):
-        return seen if record.name == "etcd" and with_health else UNUSED
+def test_destroy_refuses_a_scope_that_may_run(state, capsys, monkeypatch, seen, is_refused):
+    def read(record):
+        return seen if record.name == "etcd" else UNUSED
 
     destroyed = []
     monkeypatch.setattr(destroy, "pulumi", lambda *words, **_: destroyed.append(words) or 0)
     monkeypatch.setattr(logins, "problem", lambda login: "")
-    monkeypatch.setattr(destroy.scopes, "read_view", read_view)
+    monkeypatch.setattr(destroy.patroni, "read_before_deletion", read)
     assert run("destroy", "prod", "--yes", "--all", state=state)[0] == is_refused
     assert bool(destroyed) != is_refused
     said = " ".join(capsys.readouterr().err.split())
-    assert ("would demote its primary in scope c. No changes were made" in said) == is_refused
+    assert bool(re.search("in scope c.*No changes were made", said)) == is_refused
+    assert ("patronictl pause" in said) == (is_refused and not (seen.alarms or seen.is_unread))
     assert ('set etcd_accept_demotion: ["main", "b", "c"]' in said) == is_refused
+
+
+@pytest.mark.parametrize(
+    ("inventory", "ending"),
+    [
+        pytest.param([cluster(accept_demotion=("main",))], "", id="accepted"),
+        pytest.param([cluster()], 'etcd_accept_demotion: ["main"]', id="only in the state"),
+        pytest.param(ReportedError("line 3 is wrong"), "", id="invalid"),
+        pytest.param([], "", id="of a program"),
+    ],
+)
+def test_destroy_takes_the_acceptance_from_the_inventory_and_else_from_the_state(
+    state, capsys, monkeypatch, inventory, ending
+):
+    def configuration(_):
+        if isinstance(inventory, ReportedError):
+            raise inventory
+        return Configuration(tuple(inventory), ())
+
+    def read(record):
+        return PatroniView(ScopesReading((scope(),))) if record.name == "etcd" else UNUSED
+
+    monkeypatch.setattr(destroy, "pulumi", lambda *_, **__: 0)
+    monkeypatch.setattr(logins, "problem", lambda login: "")
+    monkeypatch.setattr(destroy.patroni, "read_before_deletion", read)
+    monkeypatch.setattr(Stack, "configuration", configuration)
+    assert run("destroy", "prod", "--yes", "--all", state=state)[0] == bool(ending)
+    assert " ".join(capsys.readouterr().err.split()).endswith(ending)
 
 
 def test_destroy_refuses_a_protected_cluster_and_reads_the_uninstalls_of_0_2(capsys):
@@ -331,8 +360,8 @@ def test_a_confirmed_destroy_warns_of_patroni_first_and_last(
 ):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(destroy, "_destroy", lambda *_: destroy.terminal.say("PULUMI") or status)
-        seen = {"etcd": PatroniView(reading), "other": UNUSED}
-        patch.setattr(destroy.scopes, "read_view", lambda record, **_: seen[record.name])
+        seen = {"etcd": PatroniView(reading, lacks_quorum=bool(reading.error)), "other": UNUSED}
+        patch.setattr(destroy.patroni, "read_before_deletion", lambda record: seen[record.name])
         patch.setattr(logins, "problem", lambda login: "")
         assert run("destroy", "prod", "--yes", "--all", state=state)[0] == status
     before, after = capsys.readouterr().err.split("PULUMI")

@@ -51,6 +51,12 @@ def test_a_file_that_was_corrected_by_hand_is_not_a_loaded_login(server, bundle)
     assert tried(server, bundle) == StoredLogin(KEY, is_loaded=False)
 
 
+def test_a_server_says_which_of_the_advertised_hosts_are_its_own(server, bundle):
+    # No packet is sent, and the names need no name server.
+    hosts = "localhost", "127.0.1.1", "192.0.2.1", "a..b"
+    assert server.visit(bundle, LOOK, unmatched_hosts=hosts).own_hosts == hosts[:2]
+
+
 def test_only_the_running_members_of_the_request_are_tried(server, bundle):
     assert not server.visit(bundle, LOOK, members=("/pg/main/members/db-2",)).stored_logins
     server.processes, server.units = [], [server.units[0]._replace(pid=0)]

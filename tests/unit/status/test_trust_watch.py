@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.plan.patroni.judge import Harm
 from etcd_component.shared.diagnosis.rejections import HANDSHAKE, NO_VERSION, REVOKED, Rejection
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.clients import DIVERT, LOOK, RECONNECT, Handshakes, Renewals
@@ -163,7 +164,6 @@ def test_only_a_scope_that_renewed_at_the_start_must_go_on_renewing():
         ((), ()),
         (SERVERS, ("main",)),
         (tuple(replace(each, is_paused=True) for each in SERVERS), ()),
-        (tuple(replace(each, lease_age=29) for each in SERVERS), ()),
     ],
 )
 def test_paused_accepted_and_dead_scopes_cost_one_reading(servers, accepted):
@@ -171,6 +171,13 @@ def test_paused_accepted_and_dead_scopes_cost_one_reading(servers, accepted):
     site.found = Renewals(ScopesReading((replace(MAIN, servers=servers),)))
     site.roll_out(lambda: site.log("etcd-1", "primary"))
     assert site.calls == 1
+
+
+def test_a_scope_whose_members_are_late_is_watched():
+    site, late = Site(), tuple(replace(each, lease_age=29) for each in SERVERS)
+    site.found = Renewals(ScopesReading((replace(MAIN, servers=late),)))
+    with pytest.raises(RejectedError):
+        site.roll_out(lambda: site.log("etcd-1", "primary"))
 
 
 @pytest.mark.parametrize(
@@ -268,4 +275,4 @@ def test_a_paused_scope_is_watched_if_its_pause_does_not_suffice():
     site, paused = Site("primary"), tuple(replace(each, is_paused=True) for each in SERVERS)
     site.found = Renewals(ScopesReading((replace(MAIN, servers=paused),)))
     with pytest.raises(RejectedError):
-        site.roll_out(pause_suffices=lambda _: False)
+        site.roll_out(harm_to=lambda _: Harm.LOSS)

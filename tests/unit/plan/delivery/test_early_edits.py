@@ -14,6 +14,7 @@ from etcd_component.model import Permission, Restore, User
 from etcd_component.observe.clients import client_servers
 from etcd_component.plan.delivery import early_edits, invalidations
 from etcd_component.plan.patroni import known_members
+from etcd_component.plan.patroni.judge import Harm
 from etcd_component.preview.changes import deliveries, summary
 from etcd_component.preview.changes.clients import announce_connection_resets, notices
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -266,8 +267,9 @@ def test_only_an_acceptance_takes_the_login_of_hosts_away(clients):
 
 
 def test_a_pause_does_not_excuse_a_ca_that_goes_with_the_hosts():
-    assert not invalidations.pause_suffices(
-        *review(used(**REMOVED), **SIGNED).clusters, "/pg/main/"
+    assert (
+        invalidations.harm_of_cut_off(*review(used(**REMOVED), **SIGNED).clusters, "/pg/main/")
+        is Harm.LOSS
     )
 
 
@@ -276,10 +278,10 @@ def test_other_waivers_of_a_pause_stay():
     assert not refusal(review(with_all(hosted(), client_port=2389), paused))
     assert not refusal(review(edited(password_generation=2, delivery=None), paused, clients=(PG,)))
     (plan,) = rotation(SIGNED, REMOVED, others=(COPIED,)).clusters
-    assert invalidations.pause_suffices(plan, "/pg/other/")
-    assert not invalidations.pause_suffices(plan, "/pg/main/")
+    assert invalidations.harm_of_cut_off(plan, "/pg/other/") is Harm.OPEN_GAP
+    assert invalidations.harm_of_cut_off(plan, "/pg/main/") is Harm.LOSS
     (plan,) = review(hosted(options={"tls-min-version": "TLS1.3"})).clusters
-    assert invalidations.pause_suffices(plan, "/pg/main/")
+    assert invalidations.harm_of_cut_off(plan, "/pg/main/") is Harm.OPEN_GAP
 
 
 def test_each_restart_of_vip_manager_waits_for_the_leader_and_checks_the_address():

@@ -6,6 +6,7 @@ import pytest
 
 from etcd_component.model import Permission
 from etcd_component.plan.delivery import coverage, early_edits, invalidations
+from etcd_component.plan.patroni.judge import Harm
 from etcd_component.plan.types import Mode
 from tests.unit.helpers.pki.external_cas import EXPIRED
 from tests.unit.helpers.plan.checking import having_seen
@@ -84,17 +85,20 @@ def test_an_edit_that_skips_a_step_of_a_ca_rotation_is_left_to_its_own_refusal()
 
 
 def test_a_pause_excuses_neither_a_new_signer_nor_a_revocation():
-    assert not invalidations.pause_suffices(plan_for(hosted(**SIGNED), **BOTH), MAIN)
-    assert not invalidations.pause_suffices(plan_for(hosted(**REVOKED)), MAIN)
+    assert invalidations.harm_of_cut_off(plan_for(hosted(**SIGNED), **BOTH), MAIN) is Harm.LOSS
+    assert invalidations.harm_of_cut_off(plan_for(hosted(**REVOKED)), MAIN) is Harm.LOSS
 
 
 def test_a_pause_suffices_for_a_scope_that_never_got_its_files_from_an_update():
-    assert invalidations.pause_suffices(plan_for(used(**REVOKED)), "/pg/other/")
+    assert invalidations.harm_of_cut_off(plan_for(used(**REVOKED)), "/pg/other/") is Harm.OPEN_GAP
     after = used(clients=(PG, replace(APP, delivery=None)), **REVOKED)
-    assert invalidations.pause_suffices(plan_for(after, clients=(PG, APP)), MAIN)
+    assert invalidations.harm_of_cut_off(plan_for(after, clients=(PG, APP)), MAIN) is Harm.OPEN_GAP
     wide = replace(HOSTED, permission=Permission("readwrite", "prefix", "/pg/"))
-    assert invalidations.pause_suffices(
-        plan_for(used(clients=(wide, COPIED), **REVOKED)), "/pg/other/"
+    assert (
+        invalidations.harm_of_cut_off(
+            plan_for(used(clients=(wide, COPIED), **REVOKED)), "/pg/other/"
+        )
+        is Harm.OPEN_GAP
     )
 
 

@@ -326,7 +326,8 @@ def test_a_real_proxy_causes_only_a_warning(world, name):
     assert all(not each.is_refusal and "connects through a proxy" in str(each) for each in found)
 
 
-def test_a_server_outside_hosts_causes_only_a_warning(world):
+def test_a_replica_outside_hosts_causes_only_a_warning(world):
+    world.leader = REPLICA
     client = replace(CLIENT, delivery=Delivery(MAIN.delivery.servers[1:]))
     (warning,) = judged("removal", clients=(client,))
     assert (warning.code, warning.is_refusal) == (UNCHECKED, False)

@@ -72,9 +72,12 @@ def unchecked(obstacle):
 def judge(reports, scope=SCOPE, **others):
     clients = {"main": PREFIX} | {name: f"/pg/{name}/" for name in others}
     view = LoginsView(
-        ScopesReading((scope,)), reports={"main": reports, **others}, prefixes=clients
+        ScopesReading((scope,)),
+        reports={"main": reports, **others},
+        prefixes=clients,
+        listed=[*reports],
     )
-    return reachability.judge(view, VOTERS)
+    return reachability.from_probes(view, VOTERS)
 
 
 def test_only_voters_with_a_recorded_url_are_probed():
@@ -143,7 +146,7 @@ def test_a_missing_probe_is_blamed_on_each_failing_server_that_may_run_patroni(f
     seen = judge(reports, scope, second={"elsewhere": report(error="no answer")})
     found = [(each.obstacle, each.address) for each in seen.unchecked if each.is_primary]
     expected = [(Obstacle.SERVER_FAILS, address) for address in blamed]
-    assert found == (expected or [(Obstacle.NOT_IN_HOSTS, "")])
+    assert found == (expected or [(Obstacle.UNLISTED_LEADER, PRIMARY)])
 
 
 @pytest.mark.parametrize(

@@ -84,6 +84,25 @@ def test_patronis_files_are_tried_as_the_owner_that_the_client_names():
     assert "runuser -u patroni" in str(obstacle)
 
 
+@pytest.mark.parametrize(
+    ("reading", "is_offered"),
+    [
+        pytest.param(ScopesReading((ALONE,)), True, id="no key"),
+        pytest.param(ScopesReading((served(),)), False, id="a key"),
+        pytest.param(
+            ScopesReading((served(servers=(*ALONE.servers, *ELSEWHERE)),)),
+            False,
+            id="a key with another address",
+        ),
+        pytest.param(ScopesReading(error="no answer"), False, id="unread keys"),
+    ],
+)
+def test_only_a_silent_server_without_a_key_may_be_deleted_from_hosts(reading, is_offered):
+    reports = {FIRST: running("db1"), SECOND: DOWN}
+    silent, *_ = all_obstacles(HOSTED, reports, reading, Successor.LOGIN)
+    assert ("delete it from `hosts`" in str(silent)) == is_offered
+
+
 def test_only_the_successor_in_question_counts():
     assert not reasons(running(settings=replace(GOOD, differs=(ENDPOINTS,))))
     assert not reasons(running(settings=OLD, has_loaded_login=False), of=Successor.CERTIFICATE)

@@ -16,7 +16,7 @@ from etcd_component.shared.adoption.found import OURS, Access, Installed
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.analysis import analyze
-from etcd_component.status.collect import desired
+from etcd_component.status.collect import desired, stored_scopes
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.results import Observation
 from tests.unit.cli.inspections import on
@@ -67,7 +67,7 @@ def test_update_status_and_destroy_say_the_same(model, left, loss, way, monkeypa
     (error,) = refused(from_export(state), model, stage=CheckStage.PRECONDITION)
     assert error == Code("destroy-erased-members")
     monkeypatch.setattr(destroy.backend, "export_state", lambda *_, **__: state)
-    monkeypatch.setattr(destroy.scopes, "read", lambda _: destroy.scopes.ScopesReading())
+    monkeypatch.setattr(stored_scopes, "read_from", lambda *_: None)
     monkeypatch.setattr(destroy, "recover", lambda _: None)
     with pytest.raises(destroy.ReportedError, match="No changes were made"):
         destroy.run("prod", skip_unreachable=False, everything=False, skip_preview=True)

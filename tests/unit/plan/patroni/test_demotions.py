@@ -13,7 +13,7 @@ from etcd_component.observe import edit
 from etcd_component.observe.clients import scopes
 from etcd_component.plan.checks import PREFLIGHT, CheckStage, run_stages
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import demotions
+from etcd_component.plan.patroni import deletion, demotions
 from etcd_component.preview.changes.clients import notices
 from etcd_component.shared.patroni.scope import ScopesReading, Server
 from etcd_component.state.last_update import parse
@@ -90,10 +90,20 @@ def test_only_the_named_scopes_are_accepted():
     assert Code("accept-demotion", setting=setting_for_all) in advice_of(refusal)
 
 
-@pytest.mark.parametrize("seen", [scope(servers=()), scope(servers=(Server("db1", lease_age=25),))])
 @pytest.mark.parametrize("after", [ROTATED, client(name="pg2")])
-def test_without_live_members_the_general_warning_stays(after, seen):
-    stack = planned(used(), after, seen)
+def test_a_late_member_counts_while_it_has_a_key(after):
+    late = scope(servers=(Server("db1", lease_age=25),))
+    assert verdict(planned(used(), after, late)) == CERTAIN
+
+
+def test_late_replicas_are_not_taken_for_paused_after_a_restore():
+    late = scope(leader="", is_paused=None, servers=(Server("db2", lease_age=25),))
+    assert verdict(planned(used(), ROTATED, late)) == CERTAIN
+
+
+@pytest.mark.parametrize("after", [ROTATED, client(name="pg2")])
+def test_without_member_keys_the_general_warning_stays(after):
+    stack = planned(used(), after, scope(servers=()))
     assert verdict(stack) == HARMLESS
     assert not demotions.is_judged(stack, *stack.clusters)
     shown = notices(*stack.clusters, is_preview=False)
@@ -265,7 +275,7 @@ def test_a_retained_cluster_keeps_running_and_may_be_dropped():
     state = exported(used())
     for resource in state["deployment"]["resources"]:
         resource["retainOnDelete"] = True
-    assert not demotions.deleted_clusters(stack_plan_of(parse(state)))
+    assert not deletion.deleted_clusters(stack_plan_of(parse(state)))
 
 
 def test_keys_are_read_only_where_they_can_matter(monkeypatch):

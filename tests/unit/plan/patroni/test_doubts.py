@@ -3,7 +3,7 @@
 import pytest
 
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import demotions
+from etcd_component.plan.patroni import deletion, demotions
 from etcd_component.preview.changes.clients import announce_connection_resets
 from etcd_component.shared.patroni.scope import ScopesReading
 from tests.unit.helpers.codes import Code
@@ -35,8 +35,8 @@ def test_a_scope_that_was_found_is_guarded_after_a_skip():
 )
 def test_a_deletion_that_was_not_judged_is_warned_of(reading, reason):
     stack = stack_plan_of(after_update_to(used()))
-    seen = {"etcd": PatroniView(ScopesReading(**reading))}
-    (problem,) = demotions.refuse_deletion_in_use(having_seen(stack, patroni=seen))
+    seen = {"etcd": PatroniView(ScopesReading(**reading), lacks_quorum=reading == STALE)}
+    (problem,) = deletion.refuse_in_use(having_seen(stack, patroni=seen))
     assert not problem.is_refusal
     assert problem == Code("deletion-may-demote-primary")
     assert problem.text.endswith(reason)

@@ -3,6 +3,7 @@
 The commands run from their entry points. Only etcd's answers and the database servers are fakes.
 """
 
+import re
 from dataclasses import dataclass, replace
 from functools import cache
 
@@ -33,6 +34,7 @@ from tests.unit.helpers.clients.simulated_servers import HOSTS, PREFIX, PRIMARY,
 from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import node, recorded
+from tests.unit.helpers.source_code import PACKAGE
 from tests.unit.resources.delivery.logins import CLIENT, RESTART, model, state
 
 # `restart` and `defrag` are those of the only voter. `removal` takes one of three voters away,
@@ -42,14 +44,15 @@ situation         restart  removal  move     logins   restore  deletion destroy 
 running           refused  -        refused  -        refused  refused  refused  refused
 paused            -        -        -        -        -        -        -        -
 failsafe          -        -        -        -        refused  refused  refused  -
-late              -        -        -        -        -        -        -        refused
-only_replicas     -        -        -        -        -        refused  refused  refused
-unreadable_keys   refused  refused  refused  refused  refused  refused  -        refused
-undeclared_unread refused  refused  refused  refused  refused  refused  -        -
+late              refused  -        refused  -        refused  refused  refused  refused
+only_replicas     -        -        -        -        -        refused  refused  -
+unreadable_keys   refused  refused  refused  refused  refused  refused  refused  refused
+undeclared_unread refused  refused  refused  refused  refused  refused  refused  refused
 no_quorum         refused  refused  -        refused  -        -        -        refused
-alarm             refused  -        refused  -        -        refused  -        -
+two_dead_machines refused  refused  refused  refused  refused  -        -        refused
+alarm             refused  -        refused  -        -        refused  refused  -
 silent_server     refused  refused  refused  refused  refused  refused  refused  refused
-unlisted_primary  refused  -        refused  -        refused  refused  refused  refused
+unlisted_primary  refused  refused  refused  refused  refused  refused  refused  refused
 unlisted_replica  refused  -        refused  -        refused  refused  refused  refused
 accepted          -        -        -        -        -        -        -        -
 """
@@ -72,6 +75,7 @@ class Situation:
     scope: Scope = patroni()  # noqa: RUF009 - it is frozen
     error: str = ""
     has_quorum: bool = True
+    dead: tuple = ()
     alarms: tuple = ()
     silent: tuple = ()
     clients: tuple = (CLIENT,)
@@ -87,6 +91,7 @@ SITUATIONS = {
     "unreadable_keys": Situation(error="wrong password"),
     "undeclared_unread": Situation(error="wrong password", clients=()),
     "no_quorum": Situation(error="no leader", has_quorum=False),
+    "two_dead_machines": Situation(error="no leader", has_quorum=False, dead=("etcd-2", "etcd-3")),
     "alarm": Situation(alarms=("NOSPACE",)),
     "silent_server": Situation(silent=(PRIMARY,)),
     "unlisted_primary": Situation(clients=listing(REPLICA)),
@@ -165,13 +170,18 @@ class Commands:
         reading = ScopesReading(error=seen.error) if seen.error else ScopesReading((seen.scope,))
         voter = ObservedMember(error="", reached=True, healthy=seen.has_quorum)
         users = access.parse_declared(cluster_document(model(**self._settings)))
+
+        def query_voters(reader):
+            names = [each.name for each in reader._cluster.members]
+            return {e: ObservedMember() if e in seen.dead else voter for e in names}, set()
+
         answers = {
             "read": lambda *_, **__: reading,
             "alarms": lambda _: {*seen.alarms},
             "can_log_in": lambda _: True,
             "accepts": lambda *_: True,
             "fetch_users_and_roles": lambda _: users,
-            "query_voters": lambda own: ({e.name: voter for e in own._cluster.members}, set()),
+            "query_voters": query_voters,
         }
         for name, answer in answers.items():
             self._patch(ScopeReader, name, answer)
@@ -202,3 +212,14 @@ def test_each_command_in_each_situation(name, expected, monkeypatch):
     commands = Commands(SITUATIONS[name], monkeypatch)
     found = {each: "refused" if getattr(commands, each)() else "-" for each in COMMANDS}
     assert found == dict(zip(COMMANDS, expected, strict=True))
+
+
+def test_only_the_judge_reads_a_pause_or_the_failsafe_mode_for_a_decision():
+    deciding = "plan", "observe", "resources", "preview", "cli/commands", "status/trust_change"
+    readers = {
+        file.relative_to(PACKAGE).as_posix()
+        for folder in deciding
+        for file in (PACKAGE / folder).rglob("*.py")
+        if re.search(r"\.(stays_paused|is_failsafe|is_live)\b", file.read_text())
+    }
+    assert readers == {"plan/patroni/judge.py"}

@@ -7,7 +7,7 @@ import pytest
 from etcd_component.model import Restore, User
 from etcd_component.plan import recovery
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import demotions, rule
+from etcd_component.plan.patroni import deletion, demotions, rule
 from etcd_component.plan.types import MovePlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading, Server
@@ -257,7 +257,7 @@ def test_a_preview_that_reads_no_keys_refuses_nothing():
 )
 def test_a_cluster_that_may_serve_patroni_unseen_is_not_deleted(model, seen, is_refused):
     stack = having_seen(stack_plan_of(after_update_to(model)), patroni={"etcd": seen})
-    (problem,) = demotions.refuse_deletion_in_use(stack)
+    (problem,) = deletion.refuse_in_use(stack)
     assert problem.is_refusal == is_refused
 
 

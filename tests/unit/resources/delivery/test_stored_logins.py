@@ -25,6 +25,7 @@ from tests.unit.helpers.clients.simulated_servers import (
 )
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import in_run
+from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.resources.delivery.logins import (
     CLIENT,
     LEFT,
@@ -37,7 +38,9 @@ from tests.unit.resources.delivery.logins import (
     UNREAD,
     WRONG,
     edit,
+    model,
     review,
+    state,
     with_plan,
     world,
 )
@@ -176,13 +179,63 @@ def test_a_cure_goes_on_beside_a_silent_primary_and_names_it(world):
     assert "demotes its primary" in str(*found)
 
 
-@pytest.mark.parametrize("hosts", [None, replace(MAIN.delivery, servers=MAIN.delivery.servers[1:])])
-def test_a_server_that_leaves_hosts_is_named_and_not_contacted(world, hosts):
-    assert (
-        found := review(edit(**RESTART, clients=(replace(CLIENT, delivery=hosts),)))
-    ) == UNCHECKED
+def test_the_servers_of_a_client_that_gives_up_hosts_are_named_and_not_contacted(world):
+    found = review(edit(**RESTART, clients=(replace(CLIENT, delivery=None),)))
+    assert found == UNCHECKED
     assert f"{PRIMARY}, the primary of main" in str(*found)
     assert PRIMARY not in world.visits
+
+
+WITHOUT_PRIMARY = replace(
+    CLIENT, delivery=replace(MAIN.delivery, servers=MAIN.delivery.servers[1:])
+)
+
+
+def test_a_primary_that_leaves_hosts_counts_as_a_silent_server(world):
+    assert (found := review(edit(**RESTART, clients=(WITHOUT_PRIMARY,)))) == SILENT
+    ways = f"add {PRIMARY} to the client's `hosts`", "patronictl switchover", '["main"]'
+    assert all(way in str(*found) for way in ways)
+    assert PRIMARY not in world.visits
+
+
+def test_a_primary_may_leave_hosts_in_an_update_that_ends_no_token(world):
+    assert review(edit(clients=(WITHOUT_PRIMARY,))) == []
+
+
+@pytest.mark.parametrize(
+    ("prefix", "delivery"),
+    [
+        pytest.param("/pg/other/", MAIN.delivery, id="another client lists its machine"),
+        pytest.param(PREFIX, None, id="a closer client has copied files"),
+    ],
+)
+def test_an_unlisted_primary_only_warns_if(world, prefix, delivery):
+    def covering(client, key):
+        return replace(client, permission=replace(client.permission, key=key))
+
+    own = WITHOUT_PRIMARY if delivery else covering(WITHOUT_PRIMARY, "/pg/")
+    clients = own, covering(replace(CLIENT, name="other", delivery=delivery), prefix)
+    assert review(stack_plan_of(state(clients=clients), model(**RESTART, clients=clients))) == (
+        UNCHECKED
+    )
+
+
+@pytest.mark.parametrize(("own_hosts", "expected"), [((PRIMARY,), UNCHECKED), ((), SILENT)])
+def test_a_container_may_advertise_another_address_of_a_listed_server(
+    world, monkeypatch, own_hosts, expected
+):
+    def visit(login, requests):
+        assert [each.unmatched_hosts for each in requests] == [(PRIMARY,)]
+        return [replace(each, own_hosts=own_hosts) for each in world.visit(login, requests)]
+
+    monkeypatch.setattr(observer, "visit", visit)
+    assert review(edit(**RESTART, clients=(WITHOUT_PRIMARY,))) == expected
+
+
+def test_the_deletion_of_a_silent_server_with_a_key_is_not_offered(world):
+    world.primary.is_down = True
+    (refusal,) = review(edit(**RESTART))
+    assert ("bring it back" in str(refusal), "delete it" in str(refusal)) == (True, False)
 
 
 @pytest.mark.parametrize("age", [14, 29])

@@ -200,7 +200,13 @@ def test_a_silent_server_without_a_member_key_keeps_no_voter(update):
     assert "etcd-1 leaves at the end" in update.summary
 
 
-def test_a_primary_outside_hosts_causes_a_warning(update):
+def test_a_primary_outside_hosts_keeps_the_voter(update):
+    client = replace(CLIENT, delivery=Delivery(MAIN.delivery.servers[1:]))
+    assert f"add {PRIMARY} to the client's `hosts`" in update.to(members(2, 3, clients=(client,)))
+
+
+def test_a_replica_outside_hosts_causes_a_warning(update):
+    update.leader = REPLICA
     client = replace(CLIENT, delivery=Delivery(MAIN.delivery.servers[1:]))
     assert not update.to(members(2, 3, clients=(client,)))
     assert "is not in the client's `hosts`" in update.warning("reachability-unchecked")

@@ -3,26 +3,26 @@
 import pytest
 
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.shared.patroni.acceptance import is_accepted
+from etcd_component.plan.patroni.judge import may_harm
 from tests.unit.inventory.samples import load
 
 
 @pytest.mark.parametrize("entry", ["main", "/pg/main/", "/pg/main", "pg/main"])
 def test_an_entry_names_a_scope_with_its_groups(entry):
-    assert is_accepted("/pg/main/", [entry])
-    assert is_accepted("/pg/main/1/", [entry])
-    assert not is_accepted("/pg/main2/", [entry])
+    assert may_harm("/pg/main/", [entry])
+    assert may_harm("/pg/main/1/", [entry])
+    assert not may_harm("/pg/main2/", [entry])
 
 
 @pytest.mark.parametrize("entry", ["pg", "/pg/", "/main/", "/other/main/", "ain"])
 def test_a_namespace_or_another_scope_accepts_nothing(entry):
-    assert not is_accepted("/pg/main/", [entry])
-    assert not is_accepted("/pg/15/", [entry])
+    assert not may_harm("/pg/main/", [entry])
+    assert not may_harm("/pg/15/", [entry])
 
 
 def test_a_group_can_be_named_alone():
-    assert is_accepted("/pg/main/1/", ["main/1"])
-    assert not is_accepted("/pg/main/0/", ["main/1"])
+    assert may_harm("/pg/main/1/", ["main/1"])
+    assert not may_harm("/pg/main/0/", ["main/1"])
 
 
 def test_it_warns_while_it_is_set():
