@@ -7,6 +7,7 @@ import pytest
 from dev.clients.gateway import fill
 from dev.clients.rows import writing_rows
 from dev.clients.scopes import live_scopes
+from dev.lab.shell import run
 from dev.nodes.inspection import processes, shell
 from etcd_component.etcd_api.errors import ApiError
 from tests.live.conftest import inventory
@@ -196,7 +197,8 @@ def test_a_server_recognises_a_leader_by_another_of_its_addresses(pair, project,
     stack.edit(etcd_clients={"pg": client})
     stack.up()
     # With this setting, a server can bind an address that it does not have.
-    shell(pair.lab, number, "echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind")
+    inside = ["ip", "netns", "exec", pair.lab.naming.namespace(number)]
+    run([*inside, "sysctl", "net.ipv4.ip_nonlocal_bind=1"])
     etcdctl, other = connect(stack), pair.vip
     with live_scopes(etcdctl.access(), 1):
         member = json.dumps({"conn_url": f"postgres://{other}/postgres", "role": "primary"})
@@ -205,6 +207,7 @@ def test_a_server_recognises_a_leader_by_another_of_its_addresses(pair, project,
         shell(pair.lab, number, f"ip address add {other}/24 dev eth0")
         stack.edit(etcd_log_level="warn")
         assert "no server in `hosts` has reported on db-0, the primary" in words(stack.preview())
+    run([*inside, "sysctl", "net.ipv4.ip_nonlocal_bind=0"])
 
 
 @pytest.mark.slow
