@@ -23,6 +23,7 @@ from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.protocol.delivery import ProbeFailure
+from etcd_component.shared.values.parsing import without_port
 from etcd_component.text.words import inflect, join_words, sentence
 
 Endangered = Sequence[Reach | Unchecked]
@@ -165,7 +166,7 @@ def advise_on_failures(
     server: str, failures: Collection[ProbeFailure], *, are_proxies: bool = False
 ) -> Remedy:
     """Return advice on how to let a server reach the endpoints that failed."""
-    if unresolved := [each.endpoint.rpartition(":")[0] for each in failures if each.is_unresolved]:
+    if unresolved := [without_port(each.endpoint) for each in failures if each.is_unresolved]:
         return by_hand(Action.OTHER, f"make {join_words(unresolved)} resolvable on {server}")
     closed = [each.endpoint for each in failures if not each.is_connected]
     if not closed:
