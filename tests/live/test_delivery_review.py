@@ -9,7 +9,7 @@ from etcd_component.advice.database_servers import (
     value_command,
 )
 from tests.live.delivery_story import Story
-from tests.live.patroni_pair import pair, same_primary, start_with_hosts
+from tests.live.patroni_pair import leader_and_replica, pair, same_primary, start_with_hosts
 
 __all__ = ["pair"]
 
@@ -56,13 +56,14 @@ def test_a_rotation_waits_for_an_overwritten_server(pair, project, connect, tmp_
         story.update(etcd_ca_trusted=[2])
 
 
-def test_a_member_that_hosts_lacks_keeps_its_login_in_a_pause(pair, project, connect, tmp_path):
+def test_a_replica_that_hosts_lacks_keeps_its_login_in_a_pause(pair, project, connect, tmp_path):
     stack = start_with_hosts(project, pair)
     story = Story(stack, pair, connect, tmp_path)
-    former = story.login
+    former, naming = story.login, pair.lab.naming
+    primary, replica = (naming.address(naming.number(name)) for name in leader_and_replica(pair))
     with same_primary(pair):
-        output = story.up(**story.changed(hosts=pair.addresses[:1], password_generation=2))
-        assert f"({pair.addresses[1]}) is a live member of scope main" in output
+        output = story.up(**story.changed(hosts=[primary], password_generation=2))
+        assert f"({replica}) is a live member of scope main" in output
         assert (story.login, story.is_accepted(former)) == (former, True)
 
         assert "Success" in pair.patronictl("pause", "--wait")
