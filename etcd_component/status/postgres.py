@@ -81,7 +81,7 @@ def _add_scope_findings(row: ScopeRow, view: PostgresView) -> ScopeRow:
 
 
 def _unused_prefix_findings(view: PostgresView) -> Iterator[StatusFinding]:
-    if view.reading.error or view.reading.is_stale:
+    if not view.reading.is_current:
         return
     for prefix in sorted({*view.etcd.cluster.patroni_clients.values()}):
         is_used = any(each.prefix.startswith(prefix) for each in view.reading.scopes)

@@ -559,7 +559,7 @@ class Report:
         if self.postgres is None:
             return False
         reading = self.postgres.reading
-        if self.cluster.patroni_clients and (reading.error or reading.is_stale):
+        if self.cluster.patroni_clients and not reading.is_current:
             return True
         return not all(row.has_primary for row in self.postgres.rows)
 

@@ -68,7 +68,7 @@ def wait_for_leaders(
         for each in (*before.scopes, *first.scopes)
         if each.leading and (awaits_new or each.prefix in used)
     }
-    while waiting and not (last.error or last.is_stale):
+    while waiting and last.is_current:
         if last.began - base.ended > max(waiting.values()):
             break
         if last.began - first.ended > _MOST_SECONDS:
@@ -100,6 +100,6 @@ def _read_confirmed(read: Callable[[], ScopesReading]) -> ScopesReading:
     After `_ELECTION_SECONDS`, the last failed or stale reading is returned.
     """
     end = time.monotonic() + _ELECTION_SECONDS
-    while ((reading := read()).error or reading.is_stale) and time.monotonic() < end:
+    while not (reading := read()).is_current and time.monotonic() < end:
         time.sleep(_PAUSE)
     return reading

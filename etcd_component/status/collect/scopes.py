@@ -79,7 +79,7 @@ class ScopeReader(contextlib.AbstractContextManager["ScopeReader"]):
             return ScopesReading(error=session)
         self._session = session
         reading = reader.read(session, prefixes, leases=leases)
-        if reading.error or reading.is_stale:
+        if not reading.is_current:
             self._close()
         return without_kubernetes(reading, self._cluster)
 

@@ -31,7 +31,7 @@ def compare_primaries(
     `stopped` holds the prefixes of the scopes whose leader has stopped renewing its key. It is None
     if the update did not wait for renewals, and the age of the lease is then used instead.
     """
-    if after.error or after.is_stale:
+    if not after.is_current:
         return describe_unproven(cluster, after.error or "etcd has no quorum"), True
     troubles, changes, news, same = [], [], [], dict.fromkeys((_SAME, _SAME_PRIMARY, _BY_KEYS), 0)
     for old in (each for each in before.scopes if each.servers):

@@ -32,7 +32,7 @@ def describe_primaries(
     recovery. `expects_patroni` says whether there is a sign of Patroni other than its keys. The
     text is empty if nothing suggests that a Patroni uses the cluster.
     """
-    if after.error or after.is_stale:
+    if not after.is_current:
         if not (expects_patroni or before.scopes or after.scopes):
             return "", False
         unknown = Text(

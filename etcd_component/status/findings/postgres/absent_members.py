@@ -26,7 +26,7 @@ def absence_findings(view: PostgresView) -> Iterator[StatusFinding]:
     A scope that has lost all its members is left to the finding on its outage.
     """
     reading = view.reading
-    if reading.error or reading.is_stale or view.is_split or not view.etcd.has_quorum:
+    if not reading.is_current or view.is_split or not view.etcd.has_quorum:
         return
     for address, patroni in view.running_patronis:
         scope = reading.scope(patroni.prefix)

@@ -33,7 +33,7 @@ NO_KEYS = FindingType(
 def reading_findings(view: PostgresView) -> Iterator[StatusFinding]:
     """Report keys that could not be read, or were not searched."""
     reading = view.reading
-    if view.etcd.has_quorum and (reading.error or reading.is_stale):
+    if view.etcd.has_quorum and not reading.is_current:
         problem: str = Text(
             "Patroni's keys cannot be read: {reason}",
             reason=reading.error or "no quorum has confirmed them",
