@@ -220,7 +220,10 @@ def _cure_stops(stack: StackPlan, plan: ClusterPlan, member: MemberPlan) -> bool
         is_unreached = seen.is_unread and recovers_cluster(stack, plan)
         return former.count != former.announced or is_unreached
     restarts_all = plan.restore or plan.pki.expired_ca or plan.unfinished_destroy
-    gets_quota = member.raises_quota and _ends_nospace(seen)
+    url = member.instance.client_url
+    former_url = plan.previous.instance(member.name).client_url or url
+    has_new_endpoint = former_url != url and tokens.can_take_back(plan)
+    gets_quota = member.raises_quota and _ends_nospace(seen) and not has_new_endpoint
     is_half_done = member.repeats_rollout or member.is_moving
     is_edited = member.starts_early or (member.restarts and tokens.can_take_back(plan))
     return bool(restarts_all or gets_quota or is_half_done or not is_edited)

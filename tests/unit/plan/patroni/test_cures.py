@@ -46,6 +46,7 @@ def move_two(model):
 
 EDITS = {
     "move": move_two,
+    "port": host(1, client_port=2389),
     "setting": setting(log_level="warn"),
     "version": setting(version="3.6.15"),
     "trust": setting(ca_trusted=(1, 2)),
@@ -59,8 +60,8 @@ RESTARTS = {"setting", "version", "trust"}
 RIDING = {
     "quota": RESTARTS,
     "rejoin": set(),
-    "restore": {*RESTARTS, "user", "move"},
-    "expired": {*RESTARTS, "move"},
+    "restore": {*RESTARTS, "user", "move", "port"},
+    "expired": {*RESTARTS, "move", "port"},
 }
 """The edits that add no step to a cure. A join stops no voter, and so is never ordinary."""
 
