@@ -125,7 +125,7 @@ class PatroniView:
     lacks_quorum: bool = False
     """Whether the keys could not be read, and no voter was found to have a quorum."""
     is_leaderless: bool = False
-    """Whether voters have answered, and none has a quorum. Those out of reach may have one."""
+    """Whether a voter was reached, and each such voter says that it has no quorum."""
     raises_quota: bool = False
     """Whether there may be an alarm, and a member runs with a lower quota than the declared one."""
     lacks_certificate: bool = False
@@ -176,6 +176,8 @@ class LoginsView:
     """The key prefixes of Patroni's clients without `hosts`, whose files the user copies."""
     listed: Collection[str] = ()
     """The addresses in the `hosts` of all of Patroni's clients, also those that were not asked."""
+    may_list_more: bool = False
+    """Whether Outputs in `hosts` may name more servers, and no update could record them first."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,6 +21,7 @@ from etcd_component.plan.delivery.login_verdicts import (
     listed_addresses,
     members_below,
     silent_servers,
+    unlisted_address,
     unmatched_hosts,
 )
 from etcd_component.plan.delivery.reachability_types import Interruption, Obstacle, Reachability
@@ -238,7 +239,8 @@ def _describe_login(patroni: Patroni, view: LoginsView) -> Danger:
         fix = by_hand(Action.OTHER, restart)
     elif not (trial or silent):
         cause = f"no server in `hosts` runs {who}"
-        fix = reachability_problems.advise_on_unlisted_leader(patroni.member.hosts[0])
+        address = unlisted_address(patroni.scope, patroni.member, view)
+        fix = reachability_problems.advise_on_unlisted_primary(address)
     else:
         errors = [trial.login.error] if trial else [f"{at}: " + error for at, error in silent]
         cause = Text(

@@ -88,7 +88,11 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     uninstalls = _read_uninstalls(exported)
     handed_back = hand_backs.observe(previous)
     views = _read_patroni_scopes(previous, handed_back)
-    destroy_patroni.refuse_in_use(stack, previous, views)
+    failed = find_unreachable(uninstalls, partial(_relogin, stack))
+    reachable = {each.owner for each in uninstalls} - failed.keys()
+    # Without a login, a destroy can stop a member only by deleting its machine.
+    stopped = (e for e in views if others or reachable & previous.cluster(e).instances.keys())
+    destroy_patroni.refuse_in_use(stack, previous, {name: views[name] for name in stopped})
     losses = _postgresql_warnings(primaries.describe_planned_destroy, views)
     live = primaries.live_names([scope for each in views.values() for scope in each.reading.scopes])
     question = f"Destroy the stack {stack}{live and f', and with it the etcd of {live}'}?"
@@ -104,7 +108,6 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     # With --skip-preview Pulumi would not ask for confirmation, so ask here.
     if flags.get("skip_preview") and not flags.get("yes"):
         _confirm(question, "--yes")
-    failed = find_unreachable(uninstalls, partial(_relogin, stack))
     if failed:
         terminal.say("Login failed on these machines, so nothing can be uninstalled there now:")
         terminal.say(*(f"  {name} on {host}: " + reason for name, (host, reason) in failed.items()))
@@ -112,7 +115,6 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         _report_running_machines(previous, uninstalls, failed)
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
-    reachable = {each.owner for each in uninstalls} - failed.keys()
     if texts := _warnings(previous, reachable):
         terminal.say(*("warning: " + text + "." for text in texts))
         if flags.get("skip_preview") and not flags.get("yes"):

@@ -36,8 +36,7 @@ def check_removal(
         replace(each, delivery=deliveries[each.name])
         for each in login_verdicts.patroni_clients(plan)
     ]
-    view = login_verdicts.empty_view(plan, read_scopes())
-    view = replace(view, listed=login_verdicts.listed_addresses(clients))
+    view = login_verdicts.empty_view(plan, clients, read_scopes())
     reports = _probe(plan, view, clients, tuple(voters.values()))
     # Read the keys again after the connection tests, because the primary may change while those
     # tests wait for a server that does not answer.

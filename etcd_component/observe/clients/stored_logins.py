@@ -150,7 +150,7 @@ def _observe_cluster(stack: StackPlan, plan: ClusterPlan) -> LoginsView:
     working = {each.name: found for each in clients if (found := _working_bundle(plan, each))}
     is_cure = recovery.ends_alarm(stack, plan) and recovery.is_recovery(stack, plan)
     seen = replace(
-        login_verdicts.empty_view(plan, keys.reading),
+        login_verdicts.empty_view(plan, clients, keys.reading),
         down=down,
         is_cure=is_cure,
         bundles=bundles | working,

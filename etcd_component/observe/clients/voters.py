@@ -47,14 +47,15 @@ def explain_failure(
     unknown = {name for name, each in voters.items() if may_serve_unseen(each)}
     running = {name for name, each in answering.items() if each.healthy or not has_quorum}
     recorded, _ = scopes.find_members(record)
+    rejects_stack = any(voters[name].reached for name in unknown)
     lost = sum(not (each.learner or each.name in voters) for each in recorded.members)
     return replace(
         view,
         alarms=alarms,
         down=frozenset(voters.keys() - running - unknown),
         lacks_quorum=lack_quorum(voters, lost),
-        is_leaderless=bool(answering) and not has_quorum,
-        lacks_certificate=any(voters[name].reached for name in unknown) and not has_quorum,
+        is_leaderless=bool(answering) and not (has_quorum or rejects_stack),
+        lacks_certificate=rejects_stack and not has_quorum,
     )
 
 

@@ -7,13 +7,14 @@ demotion, so it lifts no refusal here. `stored_logins` puts these decisions into
 A *delivery* writes a client's files on its `hosts`, and reloads the programs that read them.
 """
 
+import ipaddress
 from collections.abc import Collection
 from dataclasses import dataclass
 from enum import Enum, auto
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.model import Client
-from etcd_component.plan.delivery import coverage, rotations, verification
+from etcd_component.plan.delivery import coverage, rotations, tokens, verification
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni import judge
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -36,7 +37,7 @@ class Verdict(Enum):
     SILENT = auto()
     """The login was not checked, because a server on which Patroni may run could not be asked.
 
-    That server does not answer, or it is the leader's, and `hosts` lacks it.
+    That server does not answer, or it is the primary's, and `hosts` lacks it.
     """
     TO_CORRECT = auto()
     """The update delivers the recorded files, reloads Patroni, and decides again."""
@@ -96,14 +97,17 @@ def prefixes(plan: ClusterPlan) -> list[str]:
     return [*(each.permission.key for each in patroni_clients(plan)), *previous]
 
 
-def empty_view(plan: ClusterPlan, reading: ScopesReading) -> LoginsView:
-    """Return a view of the keys and of Patroni's clients, in which no server has reported yet."""
-    clients = patroni_clients(plan)
+def empty_view(
+    plan: ClusterPlan, clients: Collection[Client], reading: ScopesReading
+) -> LoginsView:
+    """Return a view of the keys and of Patroni's `clients`, in which no server has reported yet."""
+    has_outputs = not all(each.delivery and each.delivery.is_complete for each in clients)
     return LoginsView(
         reading,
         prefixes={each.name: each.permission.key for each in clients},
         copied_prefixes=coverage.copied_prefixes(plan),
         listed=listed_addresses(clients),
+        may_list_more=has_outputs and bool(plan.adopting or not tokens.can_take_back(plan)),
     )
 
 
@@ -114,13 +118,14 @@ def listed_addresses(clients: Collection[Client]) -> frozenset[str]:
 
 
 def unmatched_hosts(seen: LoginsView, key_prefix: str) -> tuple[str, ...]:
-    """Return the names and addresses of the leaders that advertise none of those in `hosts`.
+    """Return the names and addresses of the primaries that advertise none of those in `hosts`.
 
     A server may have several, so each is asked whether one of these is its own.
     """
-    leaders = (each.leading for each in verification.scopes_of(PATRONI, key_prefix, seen.reading))
-    unmatched = (each for each in leaders if each and {*each.hosts}.isdisjoint(seen.listed))
-    return tuple(sorted({host for each in unmatched for host in each.hosts}))
+    members = members_below(seen.reading, key_prefix).values()
+    primaries = (_distinct_hosts(each) for scope, each in members if each.name == scope.primary)
+    unmatched = (hosts for hosts in primaries if {*hosts}.isdisjoint(seen.listed))
+    return tuple(sorted({host for hosts in unmatched for host in hosts}))
 
 
 def members_below(reading: ScopesReading, *key_prefixes: str) -> dict[str, tuple[Scope, Server]]:
@@ -198,18 +203,32 @@ def silent_servers(scope: Scope, member: Server, seen: LoginsView) -> list[tuple
     return [(address, each.error) for address, each in places if each.error and not each.programs]
 
 
-def is_unlisted_leader(scope: Scope, member: Server, seen: LoginsView) -> bool:
-    """Return whether a member leads a scope with `hosts` from a machine that no `hosts` has.
+def unlisted_address(scope: Scope, member: Server, seen: LoginsView) -> str:
+    """Return the address of a primary whose scope has `hosts`, if no `hosts` has its machine.
 
     Such a primary counts as a silent server. Otherwise deleting it from `hosts` would switch its
-    protection off.
+    protection off. The result is empty for any other member.
     """
-    if member.name != scope.leader or not member.hosts:
-        return False
-    reports = [each for of_client in seen.reports.values() for each in of_client.values()]
-    hosts = {*seen.listed, *(host for each in reports for host in each.own_hosts)}
     is_covered = coverage.is_delivered(scope.prefix, seen.prefixes.values(), seen.copied_prefixes)
-    return is_covered and hosts.isdisjoint(member.hosts)
+    if member.name != scope.primary or not is_covered or seen.may_list_more:
+        return ""
+    reports = [each for of_client in seen.reports.values() for each in of_client.values()]
+    known = {*seen.listed, *(host for each in reports for host in each.own_hosts)}
+    hosts = _distinct_hosts(member)
+    return hosts[0] if hosts and known.isdisjoint(hosts) else ""
+
+
+def _distinct_hosts(member: Server) -> list[str]:
+    """Return the hosts that a member advertises, except those that every machine has."""
+    return [each for each in member.hosts if not _is_local(each)]
+
+
+def _is_local(host: str) -> bool:
+    try:
+        address = ipaddress.ip_address(host)
+    except ValueError:
+        return host == "localhost"
+    return address.is_loopback or address.is_unspecified
 
 
 def _trials(key: str, seen: LoginsView) -> list[Trial | None]:
@@ -229,7 +248,7 @@ def _trials(key: str, seen: LoginsView) -> list[Trial | None]:
 
 
 def _unreported(scope: Scope, member: Server, seen: LoginsView) -> Verdict:
-    is_silent = silent_servers(scope, member, seen) or is_unlisted_leader(scope, member, seen)
+    is_silent = silent_servers(scope, member, seen) or unlisted_address(scope, member, seen)
     return Verdict.SILENT if is_silent else Verdict.UNKNOWN
 
 

@@ -126,15 +126,11 @@ def assume_primaries(reading: ScopesReading, earlier: ScopesReading) -> ScopesRe
 
 def _assume_primary(scope: Scope, earlier: Scope | None) -> Scope:
     earlier = earlier or Scope(scope.prefix)
-    name = _find_primary(scope) or _find_primary(earlier)
+    name = scope.primary or earlier.primary
     members = {each.name: each for each in scope.servers}
     if name and name not in members:
         members[name] = next((each for each in earlier.servers if each.name == name), Server(name))
     return replace(scope, leader=name, servers=tuple(members.values()))
-
-
-def _find_primary(scope: Scope) -> str:
-    return scope.leader or next((each.name for each in scope.servers if each.is_primary), "")
 
 
 def from_probes(view: LoginsView, voters: Mapping[str, str]) -> Reachability:
@@ -150,8 +146,8 @@ def from_probes(view: LoginsView, voters: Mapping[str, str]) -> Reachability:
             found.append(_judge_probe(scope, member, *probed, voters))
         elif silent := login_verdicts.silent_servers(scope, member, view):
             found += (Unchecked(scope, member.name, Obstacle.SERVER_FAILS, *e) for e in silent)
-        elif login_verdicts.is_unlisted_leader(scope, member, view):
-            found.append(Unchecked(scope, member.name, Obstacle.UNLISTED_LEADER, member.hosts[0]))
+        elif address := login_verdicts.unlisted_address(scope, member, view):
+            found.append(Unchecked(scope, member.name, Obstacle.UNLISTED_PRIMARY, address))
         else:
             found.append(Unchecked(scope, member.name, Obstacle.NOT_IN_HOSTS))
     return Reachability(

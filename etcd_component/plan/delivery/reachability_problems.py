@@ -201,7 +201,7 @@ def _find_failing_logins(stack: StackPlan, plan: ClusterPlan) -> set[str]:
 def _has_no_connection(patroni: Reach | Unchecked) -> bool:
     if isinstance(patroni, Reach):
         return not patroni.reached
-    return patroni.obstacle in {Obstacle.SERVER_FAILS, Obstacle.UNLISTED_LEADER}
+    return patroni.obstacle in {Obstacle.SERVER_FAILS, Obstacle.UNLISTED_PRIMARY}
 
 
 def _warn_of_late_refusal(
@@ -274,7 +274,7 @@ def _describe_obstacle(who: str, patroni: Unchecked) -> str:
             )
         case Obstacle.REAL_PROXY:
             return f"{who} on {patroni.address} connects through a proxy"
-        case Obstacle.UNLISTED_LEADER | Obstacle.NOT_IN_HOSTS:
+        case Obstacle.UNLISTED_PRIMARY | Obstacle.NOT_IN_HOSTS:
             return f"the server of {who} is not in the client's `hosts`"
 
 
@@ -287,7 +287,7 @@ def advise_on_use_proxies(servers: Sequence[str]) -> Remedy:
     return by_hand(Action.OTHER, words)
 
 
-def advise_on_unlisted_leader(address: str) -> Remedy:
+def advise_on_unlisted_primary(address: str) -> Remedy:
     """Return the ways to a primary that can be checked. `address` is the one that it advertises."""
     words = Text(
         "add {address} to the client's `hosts` and run {pulumi:up} without other edits, or move the"
@@ -310,8 +310,8 @@ def advise_all(endangered: Endangered) -> Remedy:
                 address=address,
             )
             remedies.append(by_hand(Action.LOOK, words))
-        elif isinstance(patroni, Unchecked) and patroni.obstacle is Obstacle.UNLISTED_LEADER:
-            remedies.append(advise_on_unlisted_leader(address))
+        elif isinstance(patroni, Unchecked) and patroni.obstacle is Obstacle.UNLISTED_PRIMARY:
+            remedies.append(advise_on_unlisted_primary(address))
         else:
             bound.append(address)
     if bound:

@@ -78,8 +78,8 @@ class Obstacle(Enum):
     """Its server is in `hosts`, but does not answer or could not probe."""
     START_UNKNOWN = auto()
     """It has `use_proxies` without a real proxy, and its files have changed since its start."""
-    UNLISTED_LEADER = auto()
-    """It leads a scope whose client has `hosts`, and those lack its machine."""
+    UNLISTED_PRIMARY = auto()
+    """It is the primary of a scope whose client has `hosts`, and those lack its machine."""
     NOT_IN_HOSTS = auto()
     """It is another Patroni outside `hosts`, or runs in a container."""
     REAL_PROXY = auto()

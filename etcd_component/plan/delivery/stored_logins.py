@@ -13,7 +13,7 @@ from etcd_component.advice.text import Text, join
 from etcd_component.plan import recovery
 from etcd_component.plan.delivery import login_verdicts, tokens, verification
 from etcd_component.plan.delivery.login_verdicts import Patroni, Trial, Verdict, trials_of
-from etcd_component.plan.delivery.reachability_problems import advise_on_unlisted_leader
+from etcd_component.plan.delivery.reachability_problems import advise_on_unlisted_primary
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -99,16 +99,17 @@ def fault(trial: Trial) -> str:
 
 
 def _advise_on_silent(seen: LoginsView, silent: list[Patroni]) -> Iterator[str]:
-    """Yield a line for each server that does not answer, and for each leader outside `hosts`."""
+    """Yield a line for each server that does not answer, and for each primary outside `hosts`."""
     failed: dict[str, str] = {}
     for each in silent:
         if servers := login_verdicts.silent_servers(each.scope, each.member, seen):
             failed |= {at: str(verification.failed_visit_obstacle(at, why)) for at, why in servers}
         else:
+            address = login_verdicts.unlisted_address(each.scope, each.member, seen)
             yield Text(
                 "No server in `hosts` runs the primary {name}; {advice}",
                 name=each.member.name,
-                advice=advise_on_unlisted_leader(each.member.hosts[0]),
+                advice=advise_on_unlisted_primary(address),
             )
     yield from verification.merged_lines(failed.items())
 

@@ -15,11 +15,10 @@ from etcd_component.plan.types import StackPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 
-_NO_DELETION = frozenset({Operation.DESTROY, Operation.SHRINK, Operation.ADOPTION})
-"""The operations during which an undeclared cluster does not count as a new deletion.
+_HALF_BUILT = frozenset({Operation.CREATE, Operation.DESTROY, Operation.SHRINK})
+"""The operations that may themselves be why the keys cannot be read.
 
-After a destroy or a shrink has begun, the cluster may be half deleted already. During an adoption,
-a deletion only returns the cluster to the tool that ran it before.
+An update that has begun to delete a cluster leaves the traces of a shrink.
 """
 _PAUSE_OR_STOP = (
     "first pause Patroni with `patronictl pause --wait`, or stop it and let its keys expire; to"
@@ -28,20 +27,20 @@ _PAUSE_OR_STOP = (
 
 
 def deleted_clusters(stack: StackPlan) -> list[ClusterRecord]:
-    """Return the clusters that the update begins to delete."""
+    """Return the clusters that the update deletes, and does not return after a begun adoption."""
     previous = review_scope.records_under_review(stack)
     members = (each for each in previous.instances.values() if each.is_present)
     names = {each.cluster for each in members if not each.retained}
     records = map(previous.cluster, sorted(names - {each.cluster.name for each in stack.clusters}))
-    return [each for each in records if not each.under_way & _NO_DELETION]
+    return [each for each in records if Operation.ADOPTION not in each.under_way]
 
 
 def find_objection(
     record: ClusterRecord, seen: PatroniView, accepted: Collection[str]
 ) -> Objection | None:
     """Return why the cluster must not be deleted now, or None if it may be."""
-    if seen.is_unread and Operation.DESTROY in record.under_way:
-        return None  # The destroy itself may have taken the login or the members away.
+    if seen.is_unread and record.under_way & _HALF_BUILT:
+        return None
     harmed = judge.harmed_by_deletion(seen, unread_keys.recorded_prefixes(record))
     if not (scopes := judge.protected(harmed, accepted)):
         return None

@@ -94,6 +94,11 @@ class Scope:
         return next((each for each in self.servers if each.name == self.leader), None)
 
     @property
+    def primary(self) -> str:
+        """The leader's name, or else that of a member which reports itself as the primary."""
+        return self.leader or next((each.name for each in self.servers if each.is_primary), "")
+
+    @property
     def is_live(self) -> bool:
         """Whether any member has a key and is not known to have missed a lease renewal."""
         return not all(map(self.is_silent, self.servers))

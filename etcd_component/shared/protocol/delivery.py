@@ -76,7 +76,7 @@ class DeliveryRequest:
     local_members: tuple[str, ...] = ()
     """The Patronis in `members` that advertise the address of this server."""
     unmatched_hosts: tuple[str, ...] = ()
-    """Names and addresses that leaders advertise, and that are in no client's `hosts`."""
+    """Names and addresses that primaries advertise, and that are in no client's `hosts`."""
     probed_endpoints: tuple[str, ...] = ()
     """The voters, as `host:port`, that the server tries in parallel. Empty skips the probe."""
 

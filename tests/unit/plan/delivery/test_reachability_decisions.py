@@ -146,7 +146,7 @@ def test_a_missing_probe_is_blamed_on_each_failing_server_that_may_run_patroni(f
     seen = judge(reports, scope, second={"elsewhere": report(error="no answer")})
     found = [(each.obstacle, each.address) for each in seen.unchecked if each.is_primary]
     expected = [(Obstacle.SERVER_FAILS, address) for address in blamed]
-    assert found == (expected or [(Obstacle.UNLISTED_LEADER, PRIMARY)])
+    assert found == (expected or [(Obstacle.UNLISTED_PRIMARY, PRIMARY)])
 
 
 @pytest.mark.parametrize(

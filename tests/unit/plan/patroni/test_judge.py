@@ -4,6 +4,7 @@ The commands run from their entry points. Only etcd's answers and the database s
 """
 
 import re
+from copy import deepcopy
 from dataclasses import dataclass, replace
 from functools import cache
 
@@ -23,11 +24,12 @@ from etcd_component.resources.review import observation
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import LOOK
+from etcd_component.state.last_update import parse
 from etcd_component.state.records.pki import CertificateRecord
 from etcd_component.status.collect import access, desired, leaders, nodes, servers, stored_scopes
 from etcd_component.status.collect.scopes import ScopeReader
 from tests.unit.cli.fake_nodes import Nodes
-from tests.unit.cli.stacks import run, state_of
+from tests.unit.cli.stacks import FOREIGN, run, state_of
 from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.clients.firewalls import FirewalledWorld
 from tests.unit.helpers.clients.simulated_servers import HOSTS, PREFIX, PRIMARY, REPLICA
@@ -35,6 +37,8 @@ from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import node, recorded
 from tests.unit.helpers.source_code import PACKAGE
+from tests.unit.helpers.state import half_done
+from tests.unit.helpers.state.exported import with_client_certificates
 from tests.unit.resources.delivery.logins import CLIENT, RESTART, model, state
 
 # `restart` and `defrag` are those of the only voter. `removal` takes one of three voters away,
@@ -50,6 +54,7 @@ unreadable_keys   refused  refused  refused  refused  refused  refused  refused 
 undeclared_unread refused  refused  refused  refused  refused  refused  refused  refused
 no_quorum         refused  refused  -        refused  -        -        -        refused
 two_dead_machines refused  refused  refused  refused  refused  -        -        refused
+one_cut_off_voter refused  refused  refused  refused  refused  refused  refused  refused
 alarm             refused  -        refused  -        -        refused  refused  -
 silent_server     refused  refused  refused  refused  refused  refused  refused  refused
 unlisted_primary  refused  refused  refused  refused  refused  refused  refused  refused
@@ -75,13 +80,15 @@ class Situation:
     scope: Scope = patroni()  # noqa: RUF009 - it is frozen
     error: str = ""
     has_quorum: bool = True
-    dead: tuple = ()
+    voters: tuple = ()
+    """The answers of the last voters, if they differ from the first one's."""
     alarms: tuple = ()
     silent: tuple = ()
     clients: tuple = (CLIENT,)
     accepted: tuple = ()
 
 
+DEAD, REJECTS = ObservedMember(), ObservedMember(error="bad certificate", reached=True)
 SITUATIONS = {
     "running": Situation(),
     "paused": Situation(patroni(is_paused=True)),
@@ -91,7 +98,8 @@ SITUATIONS = {
     "unreadable_keys": Situation(error="wrong password"),
     "undeclared_unread": Situation(error="wrong password", clients=()),
     "no_quorum": Situation(error="no leader", has_quorum=False),
-    "two_dead_machines": Situation(error="no leader", has_quorum=False, dead=("etcd-2", "etcd-3")),
+    "two_dead_machines": Situation(error="no leader", has_quorum=False, voters=(DEAD, DEAD)),
+    "one_cut_off_voter": Situation(error="no leader", has_quorum=False, voters=(REJECTS, REJECTS)),
     "alarm": Situation(alarms=("NOSPACE",)),
     "silent_server": Situation(silent=(PRIMARY,)),
     "unlisted_primary": Situation(clients=listing(REPLICA)),
@@ -159,7 +167,10 @@ class Commands:
         return not self._nodes.defragmented
 
     def _update(self, size, *models):
-        stack = edit.observe(stack_plan_of(state(size=size, **self._settings), *models))
+        return self.update_from(state(size=size, **self._settings), *models)
+
+    def update_from(self, previous, *models):
+        stack = edit.observe(stack_plan_of(previous, *models))
         stack = observation.try_patroni_logins(stack)
         refusals = run_stages(stack, CheckStage.EDIT, CheckStage.STORED_LOGINS).refusals
         assert all("demotion" in str(each) for each in refusals), refusals
@@ -173,7 +184,8 @@ class Commands:
 
         def query_voters(reader):
             names = [each.name for each in reader._cluster.members]
-            return {e: ObservedMember() if e in seen.dead else voter for e in names}, set()
+            others = dict(zip(names[1:], seen.voters, strict=False))
+            return dict.fromkeys(names, voter) | others, set()
 
         answers = {
             "read": lambda *_, **__: reading,
@@ -195,8 +207,15 @@ class Commands:
         world = FirewalledWorld()
         for address in self._situation.silent:
             world.machines[address].is_down = True
+
+        def visit(login, asked, *_):
+            # No listed server has another machine's address, but each has the local ones.
+            own = [{*each.unmatched_hosts} - {PRIMARY, REPLICA} for each in asked]
+            reports = zip(world.visit(login, asked), own, strict=True)
+            return [replace(report, own_hosts=tuple(hosts)) for report, hosts in reports]
+
         for module in (stored_logins, servers):
-            self._patch(module, "visit", lambda login, asked, *_: world.visit(login, asked))
+            self._patch(module, "visit", visit)
         self._patch(sudo_settings, "observe_servers", lambda stack: stack)
         self._patch(edit.installed_instances, "observe", lambda _: {})
         self._patch(nodes, "inspect", lambda *_, **__: "no answer")
@@ -212,6 +231,52 @@ def test_each_command_in_each_situation(name, expected, monkeypatch):
     commands = Commands(SITUATIONS[name], monkeypatch)
     found = {each: "refused" if getattr(commands, each)() else "-" for each in COMMANDS}
     assert found == dict(zip(COMMANDS, expected, strict=True))
+
+
+def test_a_half_done_removal_excuses_no_deletion(monkeypatch):
+    commands, three = (
+        Commands(Situation(), monkeypatch),
+        half_done.exported(model(3, safeguard=False)),
+    )
+    two = half_done.exported(model(2, safeguard=False), three)
+    for point, stored in half_done.interrupted_exports(three, two):
+        assert commands.update_from(parse(with_client_certificates(deepcopy(stored)))), point
+
+
+@pytest.mark.parametrize(
+    ("others", "dead", "is_refused"),
+    [
+        pytest.param((), "10.10.10.1[012]", False, id="nothing can be stopped"),
+        pytest.param((), "10.10.10.1[01]", True, id="one member can be stopped"),
+        pytest.param((FOREIGN,), "10.10.10.1[012]", True, id="its machines may be deleted"),
+    ],
+)
+def test_unread_keys_hold_up_only_a_destroy_that_can_stop_a_member(
+    monkeypatch, others, dead, is_refused
+):
+    Commands(Situation(error="no answer", voters=(DEAD, DEAD)), monkeypatch)
+    monkeypatch.setattr(logins, "problem", lambda e: "it is off" * bool(re.match(dead, e.host)))
+    monkeypatch.setattr(destroy, "_destroy", lambda *_: 0)
+    stored = state_of(recorded(model(3, safeguard=False)), *others)
+    assert (
+        run("destroy", "test", "--yes", "--all", "--skip-unreachable", state=stored)[0]
+        == is_refused
+    )
+
+
+@pytest.mark.parametrize(
+    "primary",
+    [
+        pytest.param({"hosts": ("127.0.0.1", "0.0.0.0", "localhost", PRIMARY)}, id="on loopback"),
+        pytest.param({"leader": ""}, id="without the leader key"),
+    ],
+)
+def test_an_unlisted_primary_counts_also(primary, monkeypatch):
+    first, second = patroni().servers
+    first = replace(first, hosts=primary.get("hosts", first.hosts))
+    scope = replace(patroni(), servers=(first, second), leader=primary.get("leader", PRIMARY))
+    commands = Commands(Situation(scope, clients=listing(REPLICA)), monkeypatch)
+    assert (commands.logins(), commands.removal()) == (True, True)
 
 
 def test_only_the_judge_reads_a_pause_or_the_failsafe_mode_for_a_decision():

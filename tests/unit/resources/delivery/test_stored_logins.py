@@ -38,6 +38,7 @@ from tests.unit.resources.delivery.logins import (
     UNREAD,
     WRONG,
     edit,
+    half_done,
     model,
     review,
     state,
@@ -196,6 +197,15 @@ def test_a_primary_that_leaves_hosts_counts_as_a_silent_server(world):
     ways = f"add {PRIMARY} to the client's `hosts`", "patronictl switchover", '["main"]'
     assert all(way in str(*found) for way in ways)
     assert PRIMARY not in world.visits
+
+
+def test_outputs_in_hosts_may_list_the_primary_of_an_update_that_cannot_be_taken_back(world):
+    pending = replace(
+        WITHOUT_PRIMARY, delivery=replace(WITHOUT_PRIMARY.delivery, is_complete=False)
+    )
+    stack = edit(**RESTART, clients=(pending,))
+    assert (review(stack), review(half_done(stack))) == (SILENT, UNCHECKED)
+    assert review(half_done(edit(**RESTART, clients=(WITHOUT_PRIMARY,)))) == SILENT
 
 
 def test_a_primary_may_leave_hosts_in_an_update_that_ends_no_token(world):
