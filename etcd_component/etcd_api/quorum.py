@@ -14,6 +14,11 @@ def quorum(voters: int) -> int:
     return voters // 2 + 1
 
 
+def can_spare_one(voters: int) -> bool:
+    """Return whether the other voters are a quorum while one of them is away."""
+    return voters - 1 >= quorum(voters)
+
+
 def may_add(voters: int, healthy: int) -> bool:
     """Return whether etcd would add a member. It requires the quorum of the larger cluster."""
     return healthy >= min(voters, quorum(voters + 1))

@@ -25,6 +25,7 @@ from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import locking, systemd
 from etcd_component.etcd_api.errors import ApiError, WrongPassword
+from etcd_component.etcd_api.quorum import can_spare_one
 from etcd_component.shared.io.output import (
     Refusal,
     current_activity,
@@ -116,7 +117,7 @@ def _observe(job: DefragJob, rule: Rule) -> DefragSituation:
     return decide.DefragSituation(
         job.observe_own(),
         has_alarm=has_alarm,
-        is_alone=job.own.is_voter and sum(member.is_voter for member in job.members) == 1,
+        stops_quorum=job.own.is_voter and not can_spare_one(sum(e.is_voter for e in job.members)),
         minute=minute_of_day(rule.time_zone, now),
         now=now,
         last=job.record.last,

@@ -12,6 +12,7 @@ from etcd_component.advice.database_servers import BEFORE_RESTART
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.cli.stack import Stack
+from etcd_component.etcd_api.quorum import can_spare_one
 from etcd_component.etcd_api.versions import defragments_unsafely
 from etcd_component.plan.delivery import reachability, reachability_problems
 from etcd_component.plan.delivery.login_verdicts import (
@@ -40,7 +41,6 @@ from etcd_component.status.collect.servers import HostedClient, ServerReports
 from etcd_component.status.output.recovery import describe_primaries
 from etcd_component.text.words import join_words
 
-_WITH_SPARE_VOTER = 3
 _FOLLOW_STATUS = by_hand(Action.LOOK, Text("follow {etcd-cluster:status}"))
 
 
@@ -255,7 +255,7 @@ def _find_missing_spare(
     reading: ScopesReading, members: Sequence[ObservedMember]
 ) -> Iterator[Danger]:
     exposed = judge.harmed(Harm.BRIEF_GAP, reading)
-    if exposed and sum(each.is_voter for each in members) < _WITH_SPARE_VOTER:
+    if exposed and not can_spare_one(sum(each.is_voter for each in members)):
         cause = Coded(
             "defrag-without-spare-voter",
             "etcd has no voter to spare, so Patroni in {scopes} would be cut off meanwhile",

@@ -6,7 +6,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.etcd_api.quorum import quorum
+from etcd_component.etcd_api.quorum import can_spare_one, quorum
 from etcd_component.plan import recovery
 from etcd_component.plan.delivery import tokens
 from etcd_component.plan.engine.replace_option import replaced_members
@@ -103,4 +103,4 @@ def _find_stops_without_quorum(
     if moving and len(serving) - len(moving) < quorum(len(before)):
         return moving
     voters = len(plan.cluster.voters) + len(leaving & before)
-    return staying if voters - 1 < quorum(voters) else []
+    return [] if can_spare_one(voters) else staying

@@ -84,8 +84,8 @@ class DefragSituation:
     own: ObservedMember
     has_alarm: bool
     """Whether NOSPACE is raised."""
-    is_alone: bool
-    """Whether it is the only voter, so that all clients wait for it."""
+    stops_quorum: bool
+    """Whether the other voters are no quorum without it, so that all clients wait for it."""
     minute: int
     """The minute of the day, in the time zone of the rule."""
     now: float
@@ -162,7 +162,7 @@ def is_due(rule: Rule, situation: DefragSituation) -> bool:
         return False
     if is_tight(own) and (own.free >= worthwhile_bytes(own) or should_compact(rule, own)):
         return True
-    return is_fragmented(rule, own) and (bool(rule.window) or not situation.is_alone)
+    return is_fragmented(rule, own) and (bool(rule.window) or not situation.stops_quorum)
 
 
 def is_futile(before: ObservedMember, size: int) -> bool:

@@ -27,13 +27,13 @@ DOWN = ObservedMember("etcd-2", 2, error="refused")
 
 
 class FakeJob(DefragJob):
-    """The first of two voters. `others` is what the second one shows, look by look."""
+    """The first of three voters. `others` is what the second one shows, look by look."""
 
     def __init__(self, paths, waits):
         self.instance = SimpleNamespace(name="etcd-1", paths=paths)
         self.session = SimpleNamespace(waits=waits)
         self.client = SimpleNamespace(text=lambda *_: "")
-        self.own, self.members = member(1), [member(1), member(2)]
+        self.own, self.members = member(1), [member(1), member(2), member(3)]
         self.seen, self.others, self.steps = FRAGMENTED, [answering("etcd-2", 2)], []
 
     def observe_own(self):
@@ -80,6 +80,16 @@ def node(machine, monkeypatch):
         by_rule, "_observe_update", lambda _: by_rule.decide.Update(999, 999, False, False)
     )
     return SimpleNamespace(job=job, busy=busy, tick=tick, record=lambda: DefragRecord.load(paths))
+
+
+@pytest.mark.parametrize("voters", [1, 2])
+def test_it_stops_the_quorum_only_near_the_quota(node, voters):
+    del node.job.members[voters:]
+    node.tick()
+    assert node.job.steps == []
+    node.job.seen = answering("etcd-1", 1, size=7 * GIB, in_use=1, quota=8 * GIB)
+    node.tick()
+    assert node.job.steps == ["login", "defragment"]
 
 
 def test_a_backup_that_fails_again_every_minute_does_not_starve_it(node):

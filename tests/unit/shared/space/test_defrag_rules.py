@@ -28,7 +28,13 @@ def member(size=10, in_use=10, number=1, **more):
 
 
 def situation(own, **more):
-    usual = {"has_alarm": False, "is_alone": False, "minute": 720, "now": NOW, "last": Attempt()}
+    usual = {
+        "has_alarm": False,
+        "stops_quorum": False,
+        "minute": 720,
+        "now": NOW,
+        "last": Attempt(),
+    }
     return DefragSituation(own, **usual | more)
 
 
@@ -62,9 +68,9 @@ DUE = {
     "no history to drop": (COMPACT, member(800, 800, compacted=9), {}, False),
     "outside the window": (NIGHT, member(900, 100), {}, False),
     "inside the window": (NIGHT, member(200, 100), {"minute": 0}, True),
-    "alone": (RULE, member(700, 100), {"is_alone": True}, False),
-    "alone, near the quota": (RULE, member(800, 100), {"is_alone": True}, True),
-    "alone, in a window": (NIGHT, member(200, 100), {"is_alone": True, "minute": 0}, True),
+    "alone": (RULE, member(700, 100), {"stops_quorum": True}, False),
+    "alone, near the quota": (RULE, member(800, 100), {"stops_quorum": True}, True),
+    "alone, in a window": (NIGHT, member(200, 100), {"stops_quorum": True, "minute": 0}, True),
     "after a futile run": (RULE, member(200, 100), {"last": attempt(239, 200, 1)}, False),
     "later": (RULE, member(200, 100), {"last": attempt(240, 200, 1)}, True),
     "after many": (RULE, member(200, 100), {"last": attempt(86399, 200, 30)}, False),
