@@ -139,8 +139,16 @@ def announce_safeguards(plans: Sequence[ClusterPlan]) -> Iterator[str]:
                 "cluster {name}: a destroy is refused after this update, because the cluster"
                 " {reason}; {etcd_safeguard:false} would allow it",
                 name=cluster.name,
-                reason="is adopted" if plan.adoption else "has clients or users",
+                reason=_describe_use(plan),
             )
+
+
+def _describe_use(plan: ClusterPlan) -> str:
+    if plan.adoption:
+        return "is adopted"
+    if plan.cluster.settings.clients or plan.cluster.settings.users:
+        return "has clients or users"
+    return Text("has {etcd_pigsty_paths}")
 
 
 def _names_with_addresses(instances: Sequence[InstanceRecord]) -> list[str]:

@@ -15,6 +15,7 @@ SERVICES = {
     "etcd_defrag": True,
     "etcd_exporter_port": 9379,
     "etcd_pigsty_paths": True,
+    "etcd_safeguard": False,
 }
 _USE_ALL = """set -e
 systemctl restart etcd_fence

@@ -155,8 +155,9 @@ def _refuse_protected(stack: str, previous: StackRecord) -> None:
         if record.blocks_destroy:
             raise ReportedError(
                 Text(
-                    "the cluster {name} is protected, because it has clients or users, or was"
-                    " adopted. No changes were made. Set {etcd_safeguard:false}, then: {commands}",
+                    "the cluster {name} is protected, because it has clients, users or"
+                    " {etcd_pigsty_paths}, or was adopted. No changes were made. Set"
+                    " {etcd_safeguard:false}, then: {commands}",
                     name=name,
                     commands=_up_and_destroy(stack),
                 )

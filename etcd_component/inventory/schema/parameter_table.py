@@ -513,7 +513,8 @@ _REMOVAL: Final = (
         types.BOOLEAN,
         "`true` refuses to remove an instance or to destroy the cluster, and `false` allows both."
         " To remove what is protected, first apply `false` in an update of its own.",
-        unset="only a destroy is refused, if the cluster has clients or users, or was adopted",
+        unset="only a destroy is refused, if the cluster has clients, users or"
+        " `etcd_pigsty_paths`, or was adopted",
         example=True,
     ),
     Parameter(

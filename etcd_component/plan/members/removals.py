@@ -274,7 +274,7 @@ def _refuse_protected_by_default(
                 Coded(
                     "deletion-of-cluster-in-use",
                     "the cluster is missing from the {inventory}, but protected, because it has"
-                    " clients or users, or was adopted",
+                    " clients, users or {etcd_pigsty_paths}, or was adopted",
                 ),
                 by_hand(
                     Action.UNDO_EDIT,

@@ -48,7 +48,9 @@ def _blocks_destroy(previous: ClusterRecord, settings: Settings) -> bool:
     """Return `etcd_safeguard`, or else whether the cluster is in use after the update."""
     if settings.safeguard is not None:
         return settings.safeguard
-    return bool(settings.clients or settings.users or settings.adopt or previous.adoption.found)
+    # Pigsty's playbook creates the users of its clusters, so the inventory shows none of them.
+    has_users = settings.clients or settings.users or settings.pigsty_paths
+    return bool(has_users or settings.adopt or previous.adoption.found)
 
 
 def _has_other_checksum(binary: Binary | None, settings: Settings) -> bool:

@@ -526,7 +526,7 @@ class EtcdClusterArgs:
     safeguard: bool | None = None
     """true refuses to remove an instance or to destroy the cluster, and false allows both. To
     remove what is protected, first apply false in an update of its own. Default: only a destroy is
-    refused, if the cluster has clients or users, or was adopted."""
+    refused, if the cluster has clients, users or pigsty_paths, or was adopted."""
     rm_data: bool | None = None
     """Delete the data of an instance that is removed. Default: True."""
     final_snapshot: bool | None = None

@@ -224,8 +224,8 @@ def test_destroy_refuses_a_cluster_in_use_by_default(capsys):
     state = state_of(recorded(cluster(clients=CLIENTS)))
     assert run("destroy", "prod", "--yes", state=state) == (1, [])
     assert (
-        "the cluster etcd is protected, because it has clients or users, or was adopted. No changes"
-        " were made. Set etcd_safeguard: false, then: etcd-cluster up"
+        "the cluster etcd is protected, because it has clients, users or etcd_pigsty_paths, or was"
+        " adopted. No changes were made. Set etcd_safeguard: false, then: etcd-cluster up"
     ) in " ".join(capsys.readouterr().err.split())
 
 

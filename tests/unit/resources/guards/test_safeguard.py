@@ -35,6 +35,7 @@ NOTICES = resource_types.DATA_DIRECTORY, resource_types.FINAL_SNAPSHOT
 APP = Client("app", "generic", Permission("readwrite", "prefix", "/app/"))
 ROLE = Role("app", (APP.permission,))
 USED = setting(clients=(APP,))(CREATED)
+FOR_PIGSTY = setting(pigsty_paths=True)(CREATED)
 allow, protect = setting(safeguard=False), setting(safeguard=True)
 
 
@@ -44,7 +45,8 @@ def protected(model, before=NEW):
 
 
 @pytest.mark.parametrize(
-    "model", [USED, setting(roles=(ROLE,), users=(User("app", ("app",)),))(CREATED), ADOPTED]
+    "model",
+    [USED, setting(roles=(ROLE,), users=(User("app", ("app",)),))(CREATED), ADOPTED, FOR_PIGSTY],
 )
 def test_only_the_safeguard_of_a_cluster_in_use_is_protected(model):
     assert protected(model) == {SAFEGUARD}
@@ -128,8 +130,8 @@ def test_a_member_leaves_with_one_edit_but_the_cluster_does_not():
     assert refusal == Code("deletion-of-cluster-in-use")
     assert str(refusal) == (
         "cluster etcd: the cluster is missing from the inventory, but protected, because it has"
-        " clients or users, or was adopted; restore the deleted lines; to delete the cluster, first"
-        " set etcd_safeguard: false and run `pulumi up`"
+        " clients, users or etcd_pigsty_paths, or was adopted; restore the deleted lines; to"
+        " delete the cluster, first set etcd_safeguard: false and run `pulumi up`"
     )
     assert refused(created(allow(USED)), other) == []
     assert refused(created(protect(USED)), other) == [Code("removal-with-safeguard")]
@@ -202,7 +204,12 @@ def test_the_first_update_after_release_0_10_protects_its_cluster(read):
 
 
 @pytest.mark.parametrize(
-    ("model", "reason"), [(USED, "has clients or users"), (ADOPTED, "is adopted")]
+    ("model", "reason"),
+    [
+        (USED, "has clients or users"),
+        (ADOPTED, "is adopted"),
+        (FOR_PIGSTY, "has etcd_pigsty_paths"),
+    ],
 )
 def test_the_preview_announces_the_protection_once(model, reason):
     (sentence,) = announce_safeguards(stack_plan_of(NEW, model).clusters)
