@@ -110,7 +110,8 @@ def load(
         environ: The environment variables.
         previous: The record of the last update. A cluster keeps its recorded version unless
             `etcd_version` is set.
-        needs_ca: Whether an expired CA can be an error.
+        needs_ca: Whether an update follows. Only then are an expired CA and mistakes such as a
+            misspelt `etcd_safeguard` errors.
         offline: Whether to skip looking up SSH logins, as under mocks.
         stack: The name of the current directory's stack, for advice.
         config_file: The file with the stack's settings, for messages.
@@ -121,7 +122,7 @@ def load(
     Raises:
         InvalidInventory: The configuration has errors. It lists all of them.
     """
-    diagnostics = Diagnostics()
+    diagnostics = Diagnostics(is_for_update=needs_ca)
     settings = parse_settings(
         get,
         environ,

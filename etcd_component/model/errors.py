@@ -111,11 +111,20 @@ class Diagnostics:
 
     errors: list[ConfigurationError] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
+    is_for_update: bool = True
+    """False for a command that only looks at the clusters."""
     _warned: set[str] = field(default_factory=set, init=False, repr=False, compare=False)
 
     def error(self, location: str, problem: str, fix: str) -> None:
         """Add an error."""
         self.errors.append(ConfigurationError(location, problem, fix))
+
+    def refuse_update(self, location: str, problem: str, fix: str) -> None:
+        """Add an error that stops only an update. Any other command goes on, with a warning."""
+        if self.is_for_update:
+            self.error(location, problem, fix)
+        else:
+            self.warn(str(ConfigurationError(location, problem, fix)))
 
     def warn(self, message: str) -> None:
         """Add a warning, once."""

@@ -1,7 +1,7 @@
 """Warnings about valid values that most likely were meant as something else.
 
-These are not errors, because a cluster may be running with such values. No warning repeats a
-secret.
+These are not errors, because a cluster may be running with such values. Only a decimal serial
+number refuses an update, because it revokes nothing. No warning repeats a secret.
 """
 
 import ipaddress
@@ -41,14 +41,15 @@ letter.
 
 
 def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
-    """Warn of placeholders, wildcards, decimal serial numbers and aliases in valid clusters."""
+    """Report placeholders, wildcards, decimal serial numbers and aliases in valid clusters."""
     # For each location, the last value wins. Put the cluster's variables last, because only they
     # have the values from `etcd:secrets` merged in.
     every = (vars_ for c in clusters for vars_ in (*(i.vars for i in c.instances), c.group.vars))
     written = {v.location: v for vars_ in every for name, v in vars_.items() if name in PARAMETERS}
     _warn_of_placeholders(written.values(), diagnostics)
     for cluster in clusters:
-        for find in (_name_warnings, _permission_warnings, _serial_warnings, _no_proxy_warnings):
+        _refuse_decimal_serials(cluster, diagnostics)
+        for find in (_name_warnings, _permission_warnings, _no_proxy_warnings):
             for warning in find(cluster):
                 diagnostics.warn(warning)
         for instance in cluster.instances:
@@ -155,14 +156,14 @@ def _leader_key_advice(key: str) -> str:
     )
 
 
-def _serial_warnings(cluster: ClusterBuilder) -> Iterator[str]:
+def _refuse_decimal_serials(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
     located = cluster.group.vars.get("etcd_revoked")
     for serial in filter(_DECIMAL.fullmatch, as_list(located.value) if located else ()):
         assert located
-        yield (
-            f"{located.location}: {serial} looks decimal, but is read as hexadecimal, so that"
-            f' certificate stays valid. Write "{int(serial):X}"; if it is hexadecimal, put a colon'
-            " between two of its digits"
+        diagnostics.refuse_update(
+            located.location,
+            f"{serial} looks decimal, but is read as hexadecimal, so that certificate stays valid",
+            f'write "{int(serial):X}"; if it is hexadecimal, put a colon between two of its digits',
         )
 
 

@@ -356,7 +356,8 @@ class _Clusters:
         """Warn of inherited entries that no cluster gets, because clusters override the variable.
 
         As in Ansible, an override replaces the whole value and merges nothing. The check covers the
-        keys of mappings, and the serial numbers in `etcd_revoked`.
+        keys of mappings, and the serial numbers in `etcd_revoked`. Lost targets of backups refuse
+        an update, because no backup would leave the nodes.
         """
         applied = {located.location for group in groups for located in group.vars.values()}
         fields: dict[str, set[Any]] = {}
@@ -366,10 +367,17 @@ class _Clusters:
         for node in used:
             for name, located in (*_etcd_vars(node.vars), *_etcd_vars(node.file_vars)):
                 is_replaced = name in fields and located.location not in applied
-                if is_replaced and not _mergeable_entries(name, located.value) <= fields[name]:
+                if not is_replaced:
+                    continue
+                lost = _mergeable_entries(name, located.value) - fields[name]
+                cause = f"another {name} replaces it, and as in Ansible, the two are not merged"
+                if name == "etcd_backup" and "targets" in lost:
+                    problem = f"no cluster gets its targets, because {cause}"
+                    fix = "move its entries there, or delete one of the two"
+                    self._diagnostics.refuse_update(located.location, problem, fix)
+                elif lost:
                     self._diagnostics.warn(
-                        f"{located.location} has no effect: another {name} replaces it, and as in"
-                        " Ansible, the two are not merged. Move its entries there"
+                        f"{located.location} has no effect: {cause}. Move its entries there"
                     )
 
     def _report_unused_hosts(

@@ -35,6 +35,7 @@ GROUP_PRIORITY: Final = "ansible_group_priority"
 NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *RENAMED])
 """The names of all parameters, including Ansible's aliases and former names."""
 _READ: Final = frozenset([*NAMES, *SECTIONS, GROUP_PRIORITY])
+_PROTECTING_DATA = frozenset({"etcd_safeguard", "etcd_rm_data"})
 _SETTINGS: Final = frozenset(key for key in stack_config.KEYS if not key.islower())
 _IN_KEY: Final = re.compile(r"[^A-Za-z0-9_]*([a-z0-9_]+)(?:[^A-Za-z0-9_.-].*)?", re.DOTALL)
 """A name with pasted quotes or invisible characters, or with its value: `ansible_user=admin`."""
@@ -62,7 +63,8 @@ _BELONGS_TO: Final[Mapping[str, Callable[[str, Any], bool]]] = {
 class VariableReader:
     """Reads the variables of one load.
 
-    Misspelt names are errors, or warnings without `is_strict`. Former names are always errors.
+    Misspelt names are errors. Without `is_strict` they are warnings, except that a misspelt
+    protection of the data refuses an update. Former names are always errors.
     """
 
     def __init__(self, diagnostics: Diagnostics, *, is_strict: bool = True) -> None:
@@ -101,10 +103,7 @@ class VariableReader:
             elif self._is_of_another_role(name, body):
                 of_others.append(location.removeprefix(prefix))
             elif invalid := self._check_name(name):
-                if self._is_strict or name in RENAMED:
-                    diagnostics.errors.append(invalid.at(location))
-                else:
-                    diagnostics.warn(f"{location} is ignored: {invalid.problem}; {invalid.fix}")
+                self._report_misspelt(name, location, invalid)
             else:
                 _check_inside(name, Located(value, location), diagnostics)
                 if reason := _why_ignored(name, value, body):
@@ -113,6 +112,14 @@ class VariableReader:
                     vars_[name] = Located(value, location)
         _report_other_roles(prefix, of_others, diagnostics)
         return vars_
+
+    def _report_misspelt(self, name: str, location: str, invalid: InvalidValue) -> None:
+        if self._is_strict or name in RENAMED:
+            self._diagnostics.errors.append(invalid.at(location))
+        elif self._suggestion_for(name) in _PROTECTING_DATA:
+            self._diagnostics.refuse_update(location, invalid.problem, invalid.fix)
+        else:
+            self._diagnostics.warn(f"{location} is ignored: {invalid.problem}; {invalid.fix}")
 
     def _is_of_another_role(self, name: str, body: Mapping[Any, Any]) -> bool:
         """Return whether a variable belongs to another Ansible role.

@@ -43,14 +43,20 @@ def refuse_new(stack: StackPlan) -> Iterator[Message]:
             )
 
 
-def _find_unfilled(cluster: Cluster) -> dict[str, str]:
-    """Return the unfilled secrets by parameter, each as the state would have it."""
-    settings, backup = cluster.settings, cluster.settings.backup
-    secrets = {
+def declared_passwords(cluster: Cluster) -> dict[str, str | None]:
+    """Return the passwords of etcd's users by parameter; None for one that is generated."""
+    settings = cluster.settings
+    return {
         _ROOT_PASSWORD: settings.root_password,
         **{f"etcd_users.{user.name}.password": user.password for user in settings.users},
         **{f"etcd_clients.{client.name}.password": client.password for client in settings.clients},
     }
+
+
+def _find_unfilled(cluster: Cluster) -> dict[str, str]:
+    """Return the unfilled secrets by parameter, each as the state would have it."""
+    settings, backup = cluster.settings, cluster.settings.backup
+    secrets = declared_passwords(cluster)
     for instance in cluster.present:
         for passphrase in _key_passphrases(instance.node.login):
             secrets["sshPrivateKeyPassphrase"] = passphrase
