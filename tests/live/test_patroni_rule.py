@@ -168,7 +168,7 @@ def test_a_primary_that_leaves_hosts_stays_protected(pair, project):
         assert_refused(refusal := up(stack), "bring it back")
         assert "delete it from" not in words(refusal)
         without = {"pg-main": client_with_hosts(pair) | {"hosts": [address[replica]]}}
-        refused(stack, f"No server in `hosts` runs the primary {primary}", etcd_clients=without)
+        refused(stack, f"no server in `hosts` runs the primary {primary}", etcd_clients=without)
         assert processes(pair.lab, 3) == before
 
         stack.edit(etcd_snapshot_count=10000)
@@ -203,7 +203,7 @@ def test_a_server_recognises_a_leader_by_another_of_its_addresses(pair, project,
     with live_scopes(etcdctl.access(), 1):
         member = json.dumps({"conn_url": f"postgres://{other}/postgres", "role": "primary"})
         etcdctl("put", "--ignore-lease", "/service/pg-0/members/db-0", member)
-        refused(stack, "No server in `hosts` runs the primary db-0", etcd_log_level="warn")
+        refused(stack, "no server in `hosts` runs the primary db-0", etcd_log_level="warn")
         shell(pair.lab, number, f"ip address add {other}/24 dev eth0")
         stack.edit(etcd_log_level="warn")
         assert "no server in `hosts` has reported on db-0, the primary" in words(stack.preview())

@@ -362,9 +362,9 @@ _ACCESS: Final = (
     Parameter(
         "etcd_accept_demotion",
         types.SCOPES,
-        "Scopes of [Patroni](../clients/patroni.md) whose primary an update may demote. Such an"
-        " update is otherwise refused or stopped. It also ends old credentials that a server in"
-        " `hosts` still needs, as after a leak. Every run warns until you delete it.",
+        "Scopes of [Patroni](../clients/patroni.md) whose primary an update, `defrag` or"
+        " `destroy` may demote. Otherwise they refuse or stop. It also ends old credentials that a"
+        " server in `hosts` still needs, as after a leak. Every update warns until you delete it.",
         example=["/pg/main/"],
     ),
     Parameter(

@@ -107,7 +107,7 @@ def _advise_on_silent(seen: LoginsView, silent: list[Patroni]) -> Iterator[str]:
         else:
             address = login_verdicts.unlisted_address(each.scope, each.member, seen)
             yield Text(
-                "No server in `hosts` runs the primary {name}; {advice}",
+                "no server in `hosts` runs the primary {name}, so {advice}",
                 name=each.member.name,
                 advice=advise_on_unlisted_primary(address),
             )

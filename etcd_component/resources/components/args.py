@@ -468,9 +468,9 @@ class EtcdClusterArgs:
     """Programs that use etcd, by name. Each gets a role, a user, a certificate, and by default a
     password."""
     accept_demotion: Sequence[str] | None = None
-    """Scopes of Patroni whose primary an update may demote. Such an update is otherwise refused or
-    stopped. It also ends old credentials that a server in hosts still needs, as after a leak. Every
-    run warns until you delete it."""
+    """Scopes of Patroni whose primary an update, defrag or destroy may demote. Otherwise they
+    refuse or stop. It also ends old credentials that a server in hosts still needs, as after a
+    leak. Every update warns until you delete it."""
     unmanaged_access: Literal["report", "remove"] | None = None
     """What happens to users and roles that are missing from the program. root and its role are
     always kept. Default: report."""
