@@ -392,8 +392,16 @@ class Stack:
         assert process.returncode == 0
 
     def recover(self) -> str:
-        """Clean up after a killed run, as `etcd-cluster up` does first; return the output."""
-        result = self._python("recover", "-m", "etcd_component", "recover", self.name)
+        """Clean up after a killed run, as `etcd-cluster up` does first; return the output.
+
+        A plain `pulumi` that was killed without a running program, such as a destroy, leaves no
+        proof of its end. The caller knows that it has ended, so follow the advice to unlock.
+        """
+        command = "-m", "etcd_component", "recover", self.name
+        result = self._python("recover", *command)
+        if result.returncode != 0 and "pulumi cancel" in result.stderr:
+            self.pulumi("cancel", "--yes")
+            result = self._python("recover", *command)
         assert result.returncode == 0, result.stderr
         return result.stdout + result.stderr
 

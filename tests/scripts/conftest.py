@@ -16,6 +16,8 @@ from typing import Any
 import pytest
 
 from dev.driver import quick, vault
+from etcd_component.state.local import locks
+from etcd_component.state.local.files import StackFiles
 
 ROOT = Path(__file__).parents[2]
 
@@ -35,18 +37,18 @@ class Backend:
             "PULUMI_CONFIG_PASSPHRASE": "for a test",
         }
 
-    def put_lock(
-        self, stack: str, pid: int, *, hostname: str | None = None, taken: datetime | None = None
-    ) -> Path:
+    def put_lock(self, stack: str, pid: int, *, hostname: str | None = None) -> Path:
+        """Write a lock, and the record of its engine if that is on this machine."""
         path = self.directory / ".pulumi/locks/organization/etcd" / stack / "lock.json"
         path.parent.mkdir(parents=True)
         content = {
             "pid": pid,
             "username": "ada",
             "hostname": hostname or socket.gethostname(),
-            "timestamp": (taken or datetime.now(UTC)).isoformat(),
+            "timestamp": datetime.now(UTC).isoformat(),
         }
         path.write_text(json.dumps(content))
+        locks.record_holder(StackFiles(self.directory / ".pulumi", "etcd", stack), pid)
         return path
 
     def recover(self, stack: str) -> subprocess.CompletedProcess[str]:

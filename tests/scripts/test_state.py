@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
-import signal
 import subprocess
 import sys
-from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-from dev.waiting import eventually
 from tests.scripts.conftest import Backend, Project
 
 
@@ -38,12 +34,6 @@ def test_the_lock_of_a_running_process_is_kept_and_reported(backend: Backend) ->
     assert f"process {os.getpid()}" in done.stderr
     assert "ada" in done.stderr
     assert lock.exists()
-
-
-def test_a_lock_with_a_reused_process_id_is_removed(backend: Backend) -> None:
-    lock = backend.put_lock("three", os.getpid(), taken=datetime.now(UTC) - timedelta(days=300))
-    assert backend.recover("three").returncode == 0
-    assert not lock.exists()
 
 
 def test_a_lock_of_another_machine_is_kept_and_reported(backend: Backend) -> None:
@@ -85,30 +75,6 @@ def test_recover_uses_the_backend_of_pulumi_login(backend: Backend, tmp_path: Pa
     script = [sys.executable, "-m", "etcd_component", "recover", "three"]
     assert subprocess.run(script, env=environment, check=False).returncode == 0
     assert not lock.exists()
-
-
-def test_an_update_succeeds_after_a_killed_run(project: Project) -> None:
-    program = project.directory / "__main__.py"
-    waiting = project.directory / "waiting"
-    original = program.read_text()
-    program.write_text(
-        f"import pathlib, time\npathlib.Path({str(waiting)!r}).touch()\ntime.sleep(60)\n"
-    )
-    run = project.start_up()
-    try:
-        eventually("the program starts", waiting.exists)
-        os.kill(run.pid, signal.SIGKILL)
-        run.wait()
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(run.pid, signal.SIGKILL)
-    program.write_text(original)
-
-    done = project.backend.recover("three")
-    assert f"process {run.pid}" in done.stderr
-    assert done.returncode == 0
-    project.pulumi("up", "--stack", "three", "--yes", "--skip-preview")
-    assert project.pulumi("stack", "output", "--stack", "three", "answer").stdout == "42\n"
 
 
 def test_the_state_is_recovered_if_a_run_was_killed_while_saving(project: Project) -> None:

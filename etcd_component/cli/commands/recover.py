@@ -1,25 +1,20 @@
 """The command `recover`: cleans up after a killed run or a full disk, in a `file://` backend."""
 
 import contextlib
-import json
-import os
 import re
-import socket
-from datetime import datetime
 from pathlib import Path
 from typing import Any
-
-import psutil
 
 from etcd_component.cli import project
 from etcd_component.cli.terminal import say
 from etcd_component.command_lines.stack_name import NO_ORGANIZATION
-from etcd_component.debug_log.errors import ignoring, log_ignored
+from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.ssh.workstation import local_failures
+from etcd_component.ssh.workstation.process_identity import Liveness
 from etcd_component.state import backend, integrity, repair
-from etcd_component.state.local import files, truncation
+from etcd_component.state.local import files, locks, truncation
 from etcd_component.state.local.files import StackFiles
 
 
@@ -55,8 +50,9 @@ def recover(stack: str) -> dict[str, Any] | None:
         for lock in found.locks():
             # The lock disappears if its run has just ended, so ignore a missing file.
             with contextlib.suppress(FileNotFoundError):
-                _remove_stale_lock(lock, stack)
+                _remove_stale_lock(found, lock, stack)
                 lock.with_name(f"{lock.name}.attrs").unlink()
+        locks.remove_unused_records(found)
         _remove_unfinished_files(found, stack)
         if done := repair.repair(found):
             say(
@@ -90,41 +86,29 @@ def _remove_unfinished_files(found: StackFiles, stack: str) -> None:
         say(f"The history of the stack {stack} had an incomplete entry; removed it.")
 
 
-def _remove_stale_lock(file: Path, stack: str) -> None:
+def _remove_stale_lock(found: StackFiles, file: Path, stack: str) -> None:
+    """Remove a lock that is incomplete, or whose engine has provably ended; else raise an error."""
     try:
-        lock = json.loads(file.read_text())
-        pid, user, host = lock["pid"], lock["username"], lock["hostname"]
-        taken = datetime.fromisoformat(lock["timestamp"]).astimezone()
-    except (ValueError, KeyError):
+        lock = locks.Lock.read(file)
+    except locks.INCOMPLETE:
         log_ignored()
         file.unlink()
         say(f"Removed an incomplete lock of the stack {stack}, from a killed run or a full disk.")
         return
-    locked, since = f"the stack {stack} is locked by {user}", f"{taken:%Y-%m-%d %H:%M:%S}"
-    if host != socket.gethostname():
-        fix = f"If that run has ended, unlock it: pulumi cancel --stack {stack}"
-        raise ReportedError(f"{locked} on {host} since {since}. {fix}")
-    if _is_running_since(pid, taken.timestamp()):
+    pid, user, since = lock.pid, lock.user, f"{lock.taken:%Y-%m-%d %H:%M:%S}"
+    locked = f"the stack {stack} is locked by {user}"
+    liveness = locks.check_holder(found, lock)
+    if liveness is Liveness.RUNNING:
         fix = f"Wait until that run has finished, or interrupt it: kill -INT {pid}"
         raise ReportedError(f"{locked}, process {pid}, since {since}. {fix}")
+    if liveness is Liveness.UNKNOWN:
+        raise ReportedError(
+            f"{locked} on {lock.host}, process {pid}, since {since}. That run may still be active,"
+            " also in another container or on another machine of that name. If it has ended,"
+            f" unlock the stack: pulumi cancel --stack {stack}"
+        )
     file.unlink()
     say(f"A run of {user} on {stack} was killed (process {pid}, {since}); removed its lock.")
-
-
-def _is_running_since(pid: int, moment: float) -> bool:
-    """Return whether the process runs and started no later than `moment`.
-
-    A process that started later has only reused the ID.
-    """
-    try:
-        with ignoring(PermissionError):
-            os.kill(pid, 0)
-        process = psutil.Process(pid)
-        # Allow one second of tolerance, because the kernel keeps the boot time in whole seconds.
-        return process.status() != psutil.STATUS_ZOMBIE and process.create_time() <= moment + 1
-    except (psutil.Error, OSError) as error:
-        # The system may hide another user's process, so assume that one which exists is the run.
-        return not isinstance(error, ProcessLookupError | psutil.ZombieProcess)
 
 
 def _remove_pending_operations(stack: str, state: dict[str, Any]) -> None:

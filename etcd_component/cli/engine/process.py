@@ -8,16 +8,19 @@ import subprocess
 import sys
 import threading
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass
 from functools import partial
 from typing import IO, Final, TextIO
 
 from etcd_component.cli import terminal
 from etcd_component.command_lines.message_protocol import Request
+from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 from etcd_component.debug_log import children, handlers
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
+from etcd_component.state.local import files, locks
 
 Reader = Callable[[str], None]
 _PipeReader = Callable[[IO[str]], None]
@@ -92,12 +95,26 @@ def _run(
 ) -> PulumiExit:
     output, errors = (subprocess.PIPE if each else None for each in (read_output, read_error))
     errors = subprocess.STDOUT if merges_streams else errors
-    with _start(words, output, errors, **(variables or {})) as process:
+    watch = _prepare_watch(words)
+    with (
+        _start(words, output, errors, **(variables or {})) as process,
+        watch.watching(process) if watch else nullcontext(),
+    ):
         pairs = (process.stdout, read_output), (process.stderr, read_error)
         readers = [threading.Thread(target=read, args=[pipe]) for pipe, read in pairs if read]
         for reader in readers:
             reader.start()
         return _wait(process, readers)
+
+
+def _prepare_watch(words: Sequence[str]) -> locks.EngineWatch | None:
+    """Return the recorder of the engine, if the command locks a stack in a local directory."""
+    line = PulumiCommandLine.parse(["pulumi", *words], {})
+    stack = line.value("stack")
+    if not stack or line.command == "preview" or line.value("preview-only"):
+        return None
+    found = files.locate(stack)
+    return locks.EngineWatch(found) if found and found.state() else None
 
 
 def _start(

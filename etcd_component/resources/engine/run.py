@@ -35,6 +35,7 @@ from etcd_component.resources.guards import failed_steps, last_whole_state
 from etcd_component.resources.messages import display, interruption
 from etcd_component.state import reading, saved_plan
 from etcd_component.state.former_inputs import FormerInputs
+from etcd_component.state.local import locks
 from etcd_component.state.local.files import StackFiles
 from etcd_component.state.records.secrets_provider import SecretsProvider
 from etcd_component.state.records.stack import StackRecord
@@ -154,6 +155,7 @@ def read_state_in_background() -> Iterator[None]:
     _start_log(warn=lambda _: None)  # `_current` shows any warning later.
     with ThreadPoolExecutor(1) as pool:
         state = pool.submit(copy_context().run, partial(_read, inline=is_inline()))
+        _record_engine(_find_invocation())
         yield
         _current(state.result)
 
@@ -164,8 +166,8 @@ def _current(read: Callable[[], reading.Past]) -> EngineRun:
     if __name__ not in own:
         _start_log(display.warn)
         sdk_check.require_interfaces()
-        project = Path(pulumi.get_root_directory() or ".")
-        invoked = invocation(project, _full_stack_name() if is_inline() else "")
+        invoked = _find_invocation()
+        _record_engine(invoked)
         with sdk.as_run_error():
             own[__name__] = EngineRun(
                 *read(), invoked=invoked, saved_plan=saved_plan.read(invoked.file("plan"))
@@ -177,6 +179,22 @@ def _current(read: Callable[[], reading.Past]) -> EngineRun:
         _interrupt_quietly(own[__name__])
         _explain_interruption(own[__name__])
     return own[__name__]
+
+
+def _find_invocation() -> Invocation:
+    project = Path(pulumi.get_root_directory() or ".")
+    return invocation(project, _full_stack_name() if is_inline() else "")
+
+
+def _record_engine(invoked: Invocation) -> None:
+    """Record which process holds the stack's lock, so that `recover` can prove its end."""
+    # `pulumi up` holds the lock during its preview too. `pulumi preview` takes none.
+    is_up = invoked.line.command in {"up", "update"}
+    if pulumi.runtime.is_dry_run() and not is_up:
+        return
+    if found := last_whole_state.find_files(_full_stack_name(), invoked, is_inline=is_inline()):
+        # The search for the engine omits process 1, which the engine may be in a container.
+        locks.record_holder(found, invoked.pid or 1)
 
 
 def _keep_whole_state(run: EngineRun) -> None:

@@ -42,6 +42,11 @@ class StackFiles:
         """The directory that `pulumi stack rm` empties, and `pulumi stack rename` moves."""
         return self.root / "history" / self.project / self.name
 
+    @property
+    def lock_directory(self) -> Path:
+        """The directory with the stack's locks."""
+        return self.root / "locks" / NO_ORGANIZATION / self.project / self.name
+
     def states(self) -> list[Path]:
         """Return the state's files, the current one first. Only a change of format leaves two."""
         found = []
@@ -57,7 +62,7 @@ class StackFiles:
 
     def locks(self) -> list[Path]:
         """Return the files that Pulumi takes for locks, which include temporary files."""
-        files = (self.root / "locks" / NO_ORGANIZATION / self.project / self.name).glob("*")
+        files = self.lock_directory.glob("*")
         return sorted(each for each in files if each.suffix != ".attrs" and each.is_file())
 
     @contextmanager
