@@ -1,6 +1,6 @@
 """The edits of an exported state with which `etcd-cluster` corrects the stack's records."""
 
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import filterfalse
 from typing import Any
@@ -47,16 +47,9 @@ def rewrite_logins(
     and the hosts that have no replacement.
     """
     commands, unknown = 0, set()
-    for resource in filterfalse(resource_types.is_foreign, deployment.get("resources") or []):
-        inputs = resource.get("inputs") or {}
-        # Skip the step `login`. It prepares the agent's upload for the recorded SSH user only, and
-        # has no delete script that would need the new login.
-        is_agent = resource_names.owner_of(resource["urn"], "login") and not inputs.get("delete")
-        is_idle = is_agent or not any(inputs.get(name) for name in SCRIPTS)
-        # Skip a retained step too. All steps of a lost machine are retained, and nothing connects
-        # to that machine again.
-        if not _is_command(resource) or is_idle or resource.get("retainOnDelete"):
-            continue
+    resources = [*filterfalse(resource_types.is_foreign, deployment.get("resources") or [])]
+    for resource in filter(_connects_again, resources):
+        inputs = resource["inputs"]
         before = steps.login_of(inputs)
         login = current(before)
         if login is None:
@@ -68,7 +61,43 @@ def rewrite_logins(
             for properties in (inputs, resource.get("outputs") or {}):
                 steps.write_login(properties, login)
                 steps.write_sudo(properties, sudo=login.sudo)
-    return commands, sorted(unknown)
+    return commands + _remove_unused_keys(resources), sorted(unknown)
+
+
+def _connects_again(resource: _Resource) -> bool:
+    inputs = resource.get("inputs") or {}
+    # The step `login` prepares the agent's upload for the recorded SSH user only, and has no delete
+    # script that would need a new login.
+    is_agent = resource_names.owner_of(resource["urn"], "login") and not inputs.get("delete")
+    is_idle = is_agent or not any(inputs.get(name) for name in SCRIPTS)
+    # All steps of a lost machine are retained, and nothing connects to that machine again.
+    return _is_command(resource) and not (is_idle or resource.get("retainOnDelete"))
+
+
+def _remove_unused_keys(resources: Sequence[_Resource]) -> int:
+    """Remove each private key that no connecting step has from the other steps, and count those.
+
+    Such a step keeps its user. It gets the key of its machine's other steps, or else the agent.
+    """
+    logins = [steps.login_of(each["inputs"]) for each in filter(_connects_again, resources)]
+    hops = [hop for login in logins for hop in (login, login.bastion) if hop]
+    in_use = {None, *(hop.private_key for hop in hops)}
+    by_place = {(hop.host, hop.port): hop for hop in hops}
+
+    def cleaned(hop: Login) -> Login:
+        if hop.private_key not in in_use:
+            by_agent = Login(hop.host, hop.port, hop.user, agent=True)
+            hop = hop.with_key_of(by_place.get((hop.host, hop.port), by_agent))
+        return replace(hop, bastion=cleaned(hop.bastion)) if hop.bastion else hop
+
+    changed = set()
+    for resource in resources if logins else ():
+        for properties in steps.properties_with_login(resource):
+            before = steps.login_of(properties)
+            if (login := cleaned(before)) != before:
+                steps.write_login(properties, login)
+                changed.add(resource["urn"])
+    return len(changed)
 
 
 def rewrite_launchers(deployment: Mapping[str, Any]) -> int:

@@ -70,8 +70,9 @@ def test_relogin_changes_the_login_of_all_commands_and_nothing_else(
     logins = logins_of(first, deployment)
     former = logins.pop("etcd-1-login")
     assert set(logins.values()) == {(today, today)}
-    assert today not in former
-    assert done == (len(logins), [])
+    assert {(each.user, each.private_key) for each in former} == {("admin", today.private_key)}
+    # The step `login` and the upload change only for a key.
+    assert done == (len(logins) + 2 * ("private_key" in login), [])
     after = again(model, last_update.parse({"deployment": deployment}))
     assert inputs_of(after, deployment_of(after)) == inputs_of(after, deployment)
 
