@@ -106,13 +106,13 @@ class CheckStage(Enum):
     """Patroni's servers in `hosts` have tried the etcd logins in Patroni's configuration.
 
     They have also probed the voters. They do both only if the update may invalidate Patroni's auth
-    tokens. The rule for Patroni is applied here, and so is that for personal SSH keys, because
-    only now is it known whether the update is a recovery.
+    tokens. The rule for Patroni is applied here, because only now is it known whether the update
+    is a recovery.
     """
     SUDO = auto()
     """It is known whether the update is a recovery, and no step has sent a secret yet."""
     STATE = auto()
-    """The disk of a local state was measured, and it is known whether the update is a recovery.
+    """The disk of a local state was measured.
 
     This stage also runs in a review that contacts no machines.
     """

@@ -15,8 +15,8 @@ from which it cannot be divided. Undoing the other edits therefore opens the cur
 The definition rests on what was observed. The order of resources must not, and so uses
 `ClusterPlan.may_recover`, which needs only the edit.
 
-The refusals that protect secrets and the state stop a whole update. They ask `is_exempt`, or
-`may_be_exempt` if they come before the machines are asked, and `is_idle_component`.
+The refusals that protect secrets and the state stop a recovery too, because a leak cannot be
+undone. Each of them has a way out that needs no working cluster and restarts nothing.
 """
 
 from dataclasses import dataclass
@@ -82,14 +82,14 @@ def is_recovery(stack: StackPlan, plan: ClusterPlan) -> bool:
     return steps.has_recovery and not steps.has_ordinary
 
 
-def is_exempt(stack: StackPlan) -> bool:
-    """Return whether a refusal of the whole update would block the recovery of any cluster."""
-    return stack.run.has_recovery or any(_must_go_on(stack, plan) for plan in stack.clusters)
-
-
-def may_be_exempt(stack: StackPlan) -> bool:
-    """Return whether `is_exempt` may hold once everything has been observed."""
-    return stack.run.has_recovery or any(_may_have_fault(stack, plan) for plan in stack.clusters)
+def waits_for_no_server(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether the update may recover the cluster, so that no client's server may stop it."""
+    if _is_half_created(plan):
+        return False
+    # A preview that asks no member cannot tell, so it leaves the decision to its update.
+    if plan.may_recover and plan.cluster.name not in stack.observed.patroni:
+        return True
+    return classify(stack, plan).has_recovery or _renews_expired(stack, plan)
 
 
 def is_idle_component(stack: StackPlan) -> bool:
@@ -227,33 +227,6 @@ def _cure_stops(stack: StackPlan, plan: ClusterPlan, member: MemberPlan) -> bool
     is_half_done = member.repeats_rollout or member.is_moving
     is_edited = member.starts_early or (member.restarts and tokens.can_take_back(plan))
     return bool(restarts_all or gets_quota or is_half_done or not is_edited)
-
-
-def _must_go_on(stack: StackPlan, plan: ClusterPlan) -> bool:
-    if _is_half_created(plan):
-        return False
-    # A preview that asks no member cannot tell, so it leaves the decision to its update.
-    if plan.may_recover and plan.cluster.name not in stack.observed.patroni:
-        return True
-    return classify(stack, plan).has_recovery or _renews_expired(stack, plan)
-
-
-def _may_have_fault(stack: StackPlan, plan: ClusterPlan) -> bool:
-    """Return whether the cluster needs a recovery, or was not asked although it may."""
-    if _is_half_created(plan):
-        return False
-    if recovers_cluster(stack, plan) or _renews_expired(stack, plan):
-        return True
-    if plan.adopting or not plan.previous.members:
-        return False
-    if (seen := stack.observed.patroni.get(plan.cluster.name)) is None:
-        is_open = plan.may_recover or (stack.run.is_preview and plan.previous.under_way)
-        return bool(is_open or plan.leaving or plan.access.root.changes or replaced_members(stack))
-    # Nobody has asked the learners and the lost machines.
-    is_unasked = any(each.learner or each.lost for each in plan.cluster.instances)
-    if (is_unasked and plan.may_recover) or seen.is_unread or ends_alarm(stack, plan):
-        return True
-    return bool(not_serving(stack, plan) or _restores_login(plan, seen))
 
 
 def _is_half_created(plan: ClusterPlan) -> bool:

@@ -41,8 +41,6 @@ class RunContext:
 
     They cannot under Pulumi's mocks, which have neither the snapshot nor the state of a restore.
     """
-    has_recovery: bool = False
-    """An earlier review in this run has found a recovery, which a later refusal would interrupt."""
     has_sudo_password: bool = False
     stack: str = ""
     """The name of the stack, for commands in advice."""

@@ -8,7 +8,7 @@ fails. `engine.sdk_check` detects the changes that cause no error.
 import asyncio
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 
 import grpc  # type: ignore[import-untyped]
@@ -155,12 +155,15 @@ def as_run_error() -> Iterator[None]:
         raise display.run_error(str(errors)) from None
 
 
-def watch_end_of_program(clusters: Sequence[pulumi.Resource]) -> None:
+def watch_end_of_program(
+    clusters: Sequence[pulumi.Resource], under_way: Sequence[pulumi.Resource]
+) -> None:
     """Record whether the program raised, and let the other clusters finish if one fails.
 
     The caller adds each cluster's last resource to `clusters`. The SDK registers the stack's
     outputs in a `finally` block, and then exits at the first error, even while steps are running.
-    So this patch waits for the clusters before those outputs are registered.
+    So this patch waits for the clusters before those outputs are registered. After a refusal, it
+    waits only for those that the caller has also added to `under_way`.
     """
     root: Any = pulumi.runtime.get_root_resource()
     if root is not None:
@@ -170,6 +173,7 @@ def watch_end_of_program(clusters: Sequence[pulumi.Resource]) -> None:
             root.has_failed = sys.exception() is not None
             if clusters[1:] and not pulumi.runtime.is_dry_run():
                 _sync_await(_await_registrations(clusters))
+                _sync_await(_await_each(under_way))
             register(outputs)
 
         root.register_outputs = register_at_end
@@ -183,6 +187,13 @@ async def _await_registrations(resources: Sequence[pulumi.Resource]) -> None:
         except Exception as error:  # noqa: BLE001 - the SDK raises it again
             if not is_failed_dependency(error):
                 return
+
+
+async def _await_each(resources: Sequence[pulumi.Resource]) -> None:
+    """Wait until each resource is registered or has failed, also one that is added meanwhile."""
+    for each in resources:
+        with suppress(Exception):  # The SDK raises it again.
+            await each.urn.future()
 
 
 async def end_of_program() -> bool:

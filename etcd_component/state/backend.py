@@ -157,7 +157,7 @@ def protecting_state(stack: str, *, watch: bool = False) -> Iterator[None]:
     """Keep a copy of a local state before and after a command that saves it.
 
     With `watch`, also keep the states in between, for a command that runs no program. Raises
-    ReportedError if there is so little room that the command would destroy the state.
+    ReportedError if there is so little room that the command could destroy the state.
     """
     found = files.locate(stack)
     if not found:
@@ -165,7 +165,7 @@ def protecting_state(stack: str, *, watch: bool = False) -> Iterator[None]:
         return
     keeper = Keeper(found)
     keeper.try_to_keep()
-    room.require(found, room.FOR_A_SAVE)
+    room.require(found)
     with keeper.watching() if watch else nullcontext():
         yield
     keeper.try_to_keep()

@@ -48,7 +48,7 @@ def test_a_generated_password_that_etcd_has_is_not_lost(stack, connect):
     stack.preview("--expect-no-changes")
 
 
-def test_only_a_recovery_starts_with_room_for_four_states(nodes, stack):
+def test_a_recovery_waits_for_room_for_five_states(nodes, stack):
     disk = stack.project.home / "state"
     state_disk.fill(disk, leave=int(4.8 * stack.state_file.stat().st_size))
     write_hosts(stack, nodes, {1: {}, 2: {}, 3: {"etcd_repair": 1}})
@@ -56,6 +56,8 @@ def test_only_a_recovery_starts_with_room_for_four_states(nodes, stack):
     assert f"error: this machine has too little room for the state in {disk}," in refusal
 
     shell(nodes, FIRST + 2, "systemctl stop etcd")
-    said = " ".join(stack.action("up", "--yes", "--skip-preview").split())
+    said = " ".join(stack.action("up", "--yes", "--skip-preview", check=False).split())
     assert "too little room for the state" in said
+    state_disk.free(disk)
+    stack.action("up", "--yes", "--skip-preview")
     assert shell(nodes, FIRST + 2, "systemctl is-active etcd") == "active"

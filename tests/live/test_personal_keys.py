@@ -80,7 +80,7 @@ def test_a_stack_goes_on_with_the_key_in_its_state(nodes, project, person, conne
     assert processes(nodes, 1) == members
 
 
-def test_a_recovery_does_not_wait_for_an_agent(nodes, project, person, connect):
+def test_a_repair_needs_the_agent_too(nodes, project, person, connect):
     stack = project.stack(inventory(nodes, 3))
     stack.environment |= person
     with agent_with(nodes.private_key) as socket:
@@ -90,11 +90,12 @@ def test_a_recovery_does_not_wait_for_an_agent(nodes, project, person, connect):
     declared = inventory(nodes, 3)
     declared["inventory"]["etcd"]["hosts"][nodes.address(2)]["etcd_repair"] = 1
     stack.write(declared)
+    shell(nodes, FIRST + 2, "systemctl stop etcd")
     assert REFUSAL in words(up(stack))
 
-    shell(nodes, FIRST + 2, "systemctl stop etcd")
-    assert "this recovery stores your private SSH key" in words(stack.preview())
-    assert not has_key(nodes, stack)
-    stack.up()
+    with agent_with(nodes.private_key) as socket:
+        stack.environment["SSH_AUTH_SOCK"] = socket
+        stack.up()
 
+    assert not has_key(nodes, stack)
     connect(stack).assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")

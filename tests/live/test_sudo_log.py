@@ -1,4 +1,4 @@
-"""No first secret reaches sudo's I/O log: an update refuses, and its exemption ends the logging."""
+"""No secret reaches sudo's I/O log: an update refuses, and its exemption ends the logging."""
 
 import pytest
 
@@ -9,13 +9,13 @@ from etcd_component.remote_agent import sudo_probe
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.ssh import Login, client
 from tests.live.conftest import inventory
+from tests.live.sudo_log import RULE, logged, take_log
 from tests.support.instructions import documented
 from tests.support.running.waiting import NEVER
 
 pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 
 SERVER = FIRST + 1
-RULE = "admin ALL=(ALL) NOPASSWD: ALL"
 BY_COMMAND = f"""\
 Defaults log_input, log_output
 Cmnd_Alias ETCD = /usr/local/sbin/etcd-node, /usr/local/sbin/etcd-monitor
@@ -36,18 +36,6 @@ EtcdCluster("etcd", {
     "clients": {"app": app},
 })
 """
-
-
-def take_log(lab, number):
-    """Return the text in the compressed files of sudo's log, and delete them."""
-    unpack = "find /var/log/sudo-io -type f -exec zcat -f {} ';' | tr -cd '\\n -~'"
-    return shell(lab, number, f"mkdir -p /var/log/sudo-io; {unpack}; rm -r /var/log/sudo-io")
-
-
-def logged(lab, project, number):
-    """Return the secrets in sudo's log, and delete the log. A refused update stores none."""
-    text = take_log(lab, number)
-    return {each for each in (*secret_patterns(project.secrets), "PRIVATE KEY") if each in text}
 
 
 def client_on(address):
@@ -96,18 +84,21 @@ def test_the_life_of_a_cluster_leaves_no_secret_in_the_log(nodes, project, trans
         assert "etcd-1" in stack.status().text
         assert take_secrets() == [set(), set()]
 
-        # Machines that have had secrets only cause a warning. The search finds their secrets.
-        for number in FIRST, SERVER:
-            shell(nodes, number, "sed -i /^Defaults:admin/d /etc/sudoers")
-        warned = replace_secrets(2)
-        for place in f"etcd-1 ({nodes.address(0)})", f"server {nodes.address(1)}":
-            assert f"{place}: sudo records the input of admin, so" in warned
-        key = secret_patterns([shell(nodes, SERVER, "cat /etc/etcd-client/app/client.key")])
-        on_member, on_server = take_secrets()
-        assert key & on_server
-        assert transport == "builtin" or stack.output("root_password") in on_member
+        # A member that has had secrets is refused too, once an update has changes.
+        shell(nodes, FIRST, "sed -i /^Defaults:admin/d /etc/sudoers")
+        stack.edit(etcd_root_password_generation=2)
+        refused = refusal(stack.up(check=False))
+        assert "To replace the secrets" in " ".join(refused.split())
+        follow_sudo_advice(nodes, FIRST, refused)
 
-        exempt(warned)
+        # A server that has had secrets is noticed by its delivery. The search finds those secrets.
+        shell(nodes, SERVER, "sed -i /^Defaults:admin/d /etc/sudoers")
+        warned = replace_secrets(2)
+        assert f"server {nodes.address(1)}: sudo records the input of admin, so" in warned
+        key = secret_patterns([shell(nodes, SERVER, "cat /etc/etcd-client/app/client.key")])
+        assert key & logged(nodes, project, SERVER)
+
+        follow_sudo_advice(nodes, SERVER, warned)
         take_secrets()
         assert "sudo records" not in replace_secrets(3)
         stack.destroy()

@@ -4,6 +4,7 @@ import pytest
 
 from dev.lab.monitor import NUMBER as MONITOR
 from dev.nodes.inspection import processes, shell, traces
+from dev.nodes.login_faults import follow_sudo_advice
 from dev.nodes.sudo_passwords import logs, require_password, take_attempts
 from etcd_component.shared.backups.backup_names import NAME
 from tests.live.conftest import inventory
@@ -60,6 +61,7 @@ def test_the_life_of_a_cluster_with_a_monitor(site, project, person, connect, tm
 
     stack.environment |= program(site, tmp_path)
     stack.edit(etcd_restore={"from": backup, "number": 1})
+    follow_sudo_advice(site, FISH, stack.up(check=False).text)
     stack.save_plan()
     stack.up()
     assert client("get", "key").split() == ["key", "saved"]

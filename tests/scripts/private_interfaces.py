@@ -45,6 +45,36 @@ declare("three", "127.0.0.12", root_password=one.root_password)
 pulumi.export("kept", one.endpoints)
 """
 
+# The first cluster has one slow step and one after it. Its review is left out.
+REFUSAL_BESIDE_STEPS = """
+import asyncio
+from etcd_component import Monitor, MonitorArgs
+from etcd_component.resources.components import monitor
+
+async def refuse(*_):
+    while not os.path.exists("begun"):
+        await asyncio.sleep(0.05)
+    open("refused", "w").close()
+    raise pulumi.RunError("it is refused")
+
+async def register(self, name, arguments):
+    await (arguments.resolve() if name == "one" else refuse())
+    wait = "touch begun; until [ -e refused ]; do sleep 0.1; done; sleep 1"
+    first = local.Command("first", create=wait)
+    steps = [local.Command("last", pulumi.ResourceOptions(depends_on=[first]), create="touch done")]
+    self._run.under_way.append(self.finished)
+    return type("Resources", (), {"settled": steps})
+
+cluster.EtcdCluster._register_when_resolved = register
+cluster.EtcdCluster._output = lambda self, _: self.finished.output
+monitor._children_of = refuse
+one = declare("one", "127.0.0.10")
+if os.environ["REFUSED"] == "monitor":
+    Monitor("monitor", MonitorArgs({"host": "127.0.0.11"}, [one]))
+else:
+    declare("two", "127.0.0.11")
+"""
+
 
 class Project:
     def __init__(self, directory, sdk):
@@ -103,3 +133,10 @@ def assert_a_failed_source_harms_nothing_else(project):
     assert {"former", "two-ready"} <= resources.keys()
     assert not {"one-ready", "three-ready"} & resources.keys()
     assert resources["own-test"]["outputs"] == {"kept": 1}
+
+
+def assert_a_refusal_lets_running_steps_finish(project, refused):
+    text = project.pulumi(UP, succeeds=False, THEN=REFUSAL_BESIDE_STEPS, REFUSED=refused)
+
+    assert "it is refused" in text
+    assert "one-ready" in project.resources(), text

@@ -8,6 +8,7 @@ from tests.scripts.private_interfaces import (
     Project,
     assert_a_failed_source_harms_nothing_else,
     assert_a_protected_preview_leaves_secrets_open,
+    assert_a_refusal_lets_running_steps_finish,
 )
 from tests.support.packages import sdks
 
@@ -37,6 +38,12 @@ def test_a_preview_of_a_protected_cluster_leaves_its_secrets_open(project):
 @pytest.mark.sampled(1)
 def test_a_failed_source_stops_no_other_cluster_and_deletes_nothing(project):
     assert_a_failed_source_harms_nothing_else(project)
+
+
+@pytest.mark.sampled(1)
+@pytest.mark.parametrize("refused", ["cluster", "monitor"])
+def test_a_refusal_fails_the_update_after_the_steps_of_another_cluster(project, refused):
+    assert_a_refusal_lets_running_steps_finish(project, refused)
 
 
 @pytest.mark.sampled(1)

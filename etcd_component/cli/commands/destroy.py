@@ -5,9 +5,10 @@ without the input `delete`. So `destroy` edits the state: it removes `delete` fr
 unreachable machines, and puts that input back afterwards.
 """
 
+import os
 import sys
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
 
@@ -23,7 +24,7 @@ from etcd_component.observe.clients import patroni
 from etcd_component.observe.connections import logins
 from etcd_component.observe.existing_etcd import hand_backs
 from etcd_component.observe.nodes import dependent_units, installed_instances
-from etcd_component.plan.destroy import erased_members, unfinished_destroy
+from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import from_0_1
 from etcd_component.plan.observations import PatroniView
 from etcd_component.preview.dependent_units import warnings
@@ -86,6 +87,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     previous, others = from_export(exported), _describe_foreign_resources(exported)
     _check_preconditions(stack, previous)
     uninstalls = _read_uninstalls(exported)
+    _require_agent(each.login for each in uninstalls)
     handed_back = hand_backs.observe(previous)
     views = _read_patroni_scopes(previous, handed_back)
     failed = find_unreachable(uninstalls, partial(_relogin, stack))
@@ -135,8 +137,8 @@ def _check_preconditions(stack: str, previous: StackRecord) -> None:
     _refuse_protected(stack, previous)
     if from_0_1.migrating_clusters(previous):
         _refuse_during_migration(stack)
-    if not unfinished_destroy.has_begun(previous) and (found := files.locate(stack)):
-        room.require(found, room.FOR_AN_UPDATE)
+    if found := files.locate(stack):
+        room.require(found)
 
 
 def _refuse_protected(stack: str, previous: StackRecord) -> None:
@@ -174,6 +176,17 @@ def _read_uninstalls(exported: Mapping[str, Any]) -> list[Uninstall]:
     if any(each.login.uses_openssh for each in uninstalls):
         launcher.require_own_directory()
     return uninstalls
+
+
+def _require_agent(recorded: Iterable[Login]) -> None:
+    """Raise ReportedError if Pulumi's built-in SSH client needs an agent, and none runs.
+
+    No login can be tried then. Pulumi would delete records of the cluster before its first failure.
+    """
+    hops = (hop for each in recorded if not each.uses_openssh for hop in (each, each.bastion))
+    if any(hop and hop.agent for hop in hops) and not os.environ.get("SSH_AUTH_SOCK"):
+        missing = failures.NO_AGENT
+        raise ReportedError(missing.problem + ", so no changes were made. Fix: " + missing.remedy)
 
 
 def _up_and_destroy(stack: str) -> str:

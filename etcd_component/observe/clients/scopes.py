@@ -58,7 +58,7 @@ def read_view(
         cluster = replace(cluster, root_passwords=(root_password,))
     with scopes.ScopeReader(cluster, logins) as reader:
         seen = PatroniView(reader.read(scopes.role_prefixes(cluster), leases=leases))
-        # Several refusals of an update give way to a recovery. That of a destroy is for Patroni.
+        # An update needs to know whether it is a recovery. A destroy asks only for Patroni's sake.
         if with_health and (declared or seen.reading.scopes) and not seen.is_unread:
             seen = replace(seen, alarms=reader.alarms(), down=_find_down_voters(cluster, logins))
         if with_learners:

@@ -14,7 +14,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.sudo.sudo_listing import SudoSettings, account_of
 
 _SHORT_SECONDS: Final = 9
-"""The timeout for a machine that has had secrets. Its answer can only cause a warning."""
+"""The timeout for a machine that has had secrets. It may be dead, and a recovery must not wait."""
 
 
 def observe_servers(stack: StackPlan) -> StackPlan:

@@ -21,9 +21,9 @@ def refuse_too_many(plan: ClusterPlan) -> Iterator[Message]:
     """Refuse an update that takes a cluster past the limit.
 
     A cluster that is past it may still grow, because a client may need a new login at any time.
-    A recovery and an adoption pass too, because their users exist already.
+    A restore and an adoption pass too, because their users exist already.
     """
-    if plan.may_recover or plan.adopting:
+    if plan.restore or plan.adopting:
         return
     cluster, previous = plan.cluster, plan.previous
     wanted = {

@@ -4,12 +4,6 @@ from etcd_component.model import Cluster
 from etcd_component.plan.types import UnfinishedDestroy
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
-from etcd_component.state.records.stack import StackRecord
-
-
-def has_begun(previous: StackRecord) -> bool:
-    """Return whether a destroy has begun for any cluster of the stack."""
-    return any(Operation.DESTROY in record.under_way for record in previous.clusters.values())
 
 
 def build_plan(previous: ClusterRecord, cluster: Cluster) -> UnfinishedDestroy | None:

@@ -1,4 +1,4 @@
-"""Without room for a state in a local directory, only a recovery starts."""
+"""Without room for a state in a local directory, no update starts."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -17,13 +17,6 @@ def growth(stack: StackPlan) -> int:
 
 
 def refuse_without_room(stack: StackPlan) -> Iterator[Message]:
-    """Refuse an update if the disk of its state is nearly full. Only warn in a recovery."""
+    """Refuse an update if the disk of its state is nearly full."""
     if (shortage := stack.observed.state_shortage) and not recovery.is_idle_component(stack):
-        is_warning = recovery.is_exempt(stack)
-        remedy = shortage.remedy if is_warning else shortage.remedy + ", and repeat the command"
-        yield Message.refusal("", shortage.danger, remedy, only_warns=is_warning)
-
-
-def may_stop_update(stack: StackPlan) -> bool:
-    """Return whether the update may be stopped for the sake of the state's copy."""
-    return not (recovery.is_exempt(stack) or recovery.is_idle_component(stack))
+        yield Message.refusal("", shortage.danger, shortage.remedy + ", and repeat the command")

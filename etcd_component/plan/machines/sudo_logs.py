@@ -1,19 +1,18 @@
 """The check that keeps the stack's secrets out of sudo's I/O log.
 
-An update refuses to send a machine its first secrets if the machine's sudo was seen to record them.
-If the machine has had secrets, a refusal would come too late, so the update only warns. So does a
-recovery, which skips such a machine if that only runs a client of etcd.
+An update that changes a member or the monitor refuses if their sudo was seen to record secrets.
+A server that only runs a client of etcd gets no secrets then, and holds up no recovery.
 """
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
-from enum import Enum, auto
 from functools import partial
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
+from etcd_component.advice.text import Text, parameter
 from etcd_component.model import Node, resource_names
 from etcd_component.plan import recovery
 from etcd_component.plan.types import StackPlan
@@ -47,40 +46,37 @@ class Recipient:
         return f"{self.name} ({self.node.address})" if self.name else f"server {self.node.address}"
 
 
-class _Outcome(Enum):
-    REFUSE = auto()
-    SKIP = auto()
-    WARN = auto()
-
-
 def check(stack: StackPlan) -> Iterator[Message]:
-    """Refuse to send first secrets to a sudo that records them, and warn of the other machines."""
-    return _report(stack, (*list_nodes(stack), *list_new_servers(stack)), partial(_decide, stack))
+    """Refuse to send secrets to a sudo that records them, or skip a client's server."""
+    return _report(stack, (*list_nodes(stack), *list_new_servers(stack)), partial(_refuses, stack))
 
 
 def refuse_before_inspection(stack: StackPlan) -> Iterator[Message]:
-    """Refuse an adoption or a restore before its inspection sends first secrets to such a sudo."""
-    if not recovery.may_be_exempt(stack):
-        inspected = (each for each in list_nodes(stack) if each.is_first and each.prints_secrets)
-        yield from _report(stack, inspected, lambda _: _Outcome.REFUSE)
+    """Refuse an adoption or a restore before its inspection sends secrets to such a sudo."""
+    inspected = (each for each in list_nodes(stack) if each.prints_secrets)
+    return _report(stack, inspected, lambda _: True)
 
 
 def _report(
-    stack: StackPlan, recipients: Iterable[Recipient], decide: Callable[[Recipient], _Outcome]
+    stack: StackPlan, recipients: Iterable[Recipient], refuses: Callable[[Recipient], bool]
 ) -> Iterator[Message]:
-    found: dict[_Outcome, dict[str, tuple[Recipient, Recording]]] = defaultdict(dict)
+    found: dict[tuple[bool, bool], dict[str, tuple[Recipient, Recording]]] = defaultdict(dict)
     for each in recipients:
         settings = stack.observed.sudo.get(each.account)
         recording = settings.recording if settings else None
         if recording and (recording.records_input or each.prints_secrets):
-            found[decide(each)][each.title] = each, recording
-    for outcome, machines in found.items():
+            found[refuses(each), each.is_first][each.title] = each, recording
+    for (is_refused, is_first), machines in found.items():
         for shared in merge_failures(
             MachineFailure(title, each.node.login.host, recording.problem + recording.fix)
             for title, (each, recording) in machines.items()
         ):
             _, recording = machines[shared.names[0]]
-            yield _describe(outcome, shared.place, recording, shared.likewise)
+            fix = by_hand(Action.OTHER, recording.fix + shared.likewise)
+            if is_refused:
+                yield _refusal(shared.place, recording, fix, is_first=is_first)
+            else:
+                yield _skip(shared.place, recording, fix)
 
 
 def list_nodes(stack: StackPlan) -> Iterator[Recipient]:
@@ -111,29 +107,24 @@ def list_new_servers(stack: StackPlan) -> Iterator[Recipient]:
             yield Recipient("", server, is_first=True)
 
 
-def _decide(stack: StackPlan, recipient: Recipient) -> _Outcome:
-    if not recipient.is_first:
-        return _Outcome.WARN
-    is_recovery = recovery.is_exempt(stack)
+def _refuses(stack: StackPlan, recipient: Recipient) -> bool:
+    """Return whether a recording sudo stops the update. Otherwise the update skips the server."""
     if recipient.name:
-        return _Outcome.WARN if is_recovery else _Outcome.REFUSE
-    delivers = stack.run.is_update and not stack.run.is_limited
-    return _Outcome.REFUSE if delivers and not is_recovery else _Outcome.SKIP
+        return True
+    if not stack.run.is_update or stack.run.is_limited or recovery.is_idle_component(stack):
+        return False
+    return not any(recovery.waits_for_no_server(stack, plan) for plan in stack.clusters)
 
 
-def _describe(outcome: _Outcome, place: str, recording: Recording, likewise: str) -> Message:
-    fix = by_hand(Action.OTHER, recording.fix + likewise)
-    if outcome is _Outcome.REFUSE:
-        text = Coded("first-secrets-recorded", "{problem}", problem=recording.problem)
-        return Message.refusal(place, text, fix)
-    if outcome is _Outcome.SKIP:
-        text = Coded(
-            "server-skipped-for-sudo",
-            "it gets no files, because {problem}",
-            problem=recording.problem,
-        )
-        fix += Remedy("; then run {up}", up=UP)
-        # The delivery names the server again at the end of the update.
-        return Message.warning(place, text, fix, afterwards="")
-    fix += recording.AFTERMATH
-    return Message.warning(place, recording.exposure, fix)
+def _refusal(place: str, recording: Recording, fix: Remedy, *, is_first: bool) -> Message:
+    text = Coded("secrets-recorded", "{problem}", problem=recording.problem)
+    fix += Text("; or log in as root, with {setting}", setting=parameter("etcd:sshUser", "root"))
+    return Message.refusal(place, text, fix if is_first else fix + recording.AFTERMATH)
+
+
+def _skip(place: str, recording: Recording, fix: Remedy) -> Message:
+    text = Coded(
+        "server-skipped-for-sudo", "it gets no files, because {problem}", problem=recording.problem
+    )
+    # The delivery names the server again at the end of the update.
+    return Message.warning(place, text, fix + Remedy("; then run {up}", up=UP), afterwards="")

@@ -10,7 +10,6 @@ from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.option_faults.fault import Config, OptionFault
 from etcd_component.inventory.option_faults.search import find_faults
-from etcd_component.plan import recovery
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.render import yaml_text
 
@@ -19,23 +18,23 @@ def refuse_unworkable(stack: StackPlan) -> Iterator[Message]:
     """Refuse each option with which etcd fails, or which it ignores.
 
     Only warn if a member already has the option with that fault, so that its stack stays
-    updatable. An adoption or a recovery also goes on with a new option that etcd merely ignores.
-    A restore into a rebuilt stack has no member to compare with, so it goes on if etcd may start.
+    updatable. An adoption and a restore into a rebuilt stack have no member to compare with. So
+    both go on with an option that etcd merely ignores, and the restore whenever etcd may start.
     """
     for plan in stack.clusters:
-        is_rebuilt = bool(plan.restore) and not any(
-            record.etcd_config for record in plan.previous.instances.values()
-        )
+        has_members = any(record.etcd_config for record in plan.previous.instances.values())
+        is_rebuilt = bool(plan.restore) and not has_members
         for fault, config in _find_declared(plan).items():
             if fault.is_ignored:
-                goes_on = bool(plan.cluster.settings.adopt) or recovery.may_be_exempt(stack)
+                goes_on = bool(plan.cluster.settings.adopt) or is_rebuilt
             else:
                 goes_on = is_rebuilt and fault.may_run
+            is_warning = goes_on or _is_installed(plan, fault, config)
+            fix = fault.fix or "delete it"
+            if has_members and not is_warning:
+                fix += ", or undo that edit"
             yield Message.refusal(
-                plan.place,
-                _describe(fault),
-                by_hand(Action.OTHER, fault.fix or "delete it"),
-                only_warns=goes_on or _is_installed(plan, fault, config),
+                plan.place, _describe(fault), by_hand(Action.OTHER, fix), only_warns=is_warning
             )
 
 

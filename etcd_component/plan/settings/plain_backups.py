@@ -16,17 +16,14 @@ from etcd_component.text.words import join_words
 def refuse_omission(stack: StackPlan) -> Iterator[Message]:
     """Refuse an S3 or SFTP target without a passphrase, recipients or `passphrase: false`.
 
-    A restore only gets a warning, and so does a recovery of any cluster, because a refusal stops
-    the update of all.
+    An idle component only gets a warning for a target that it has already.
     """
     for plan in stack.clusters:
         backup = plan.cluster.settings.backup
         if not backup or backup.allows_plain or not stack.run.may_update(plan.cluster.name):
             continue
         if targets := backup.plain_offsite_targets:
-            is_idle = recovery.is_idle_component(stack)
-            goes_on = plan.restore or recovery.may_be_exempt(stack) or is_idle
-            is_warning = bool(goes_on) and not _begins_leak(plan, targets)
+            is_warning = recovery.is_idle_component(stack) and not _begins_leak(plan, targets)
             yield _problem(plan, targets, is_warning=is_warning)
 
 
@@ -36,13 +33,11 @@ def recorded_settings(previous: ClusterRecord) -> Mapping[str, Any]:
 
 
 def _begins_leak(plan: ClusterPlan, targets: tuple[str, ...]) -> bool:
-    """Return whether an edit that no recovery needs has ended the encryption, or added a target."""
+    """Return whether an edit has ended the encryption, or added a target."""
     before = recorded_settings(plan.previous)
     if before.get("recipients"):
         return True
-    # A restore needs the target that has its backup, even if the state does not know that target.
-    is_restoring = plan.restore or plan.abandoned_restore
-    return not is_restoring and any(name not in before.get("targets", {}) for name in targets)
+    return any(name not in before.get("targets", {}) for name in targets)
 
 
 def _problem(plan: ClusterPlan, targets: tuple[str, ...], *, is_warning: bool) -> Message:
@@ -55,7 +50,7 @@ def _problem(plan: ClusterPlan, targets: tuple[str, ...], *, is_warning: bool) -
     remedy = Remedy(
         "{when}set {passphrase} as a secret, and keep a copy outside the state. To keep them"
         " unencrypted, {opt_out}",
-        when="before the next ordinary update, " if is_warning else "",
+        when="before this cluster's next change, " if is_warning else "",
         passphrase=Edit("etcd_backup.passphrase", EditKind.SET),
         opt_out=either(
             Text("add `passphrase: false` to {etcd_backup}"),

@@ -257,6 +257,7 @@ class EtcdCluster(pulumi.ComponentResource):
 
     def _complete(self, children: ClusterResources, own_review: UpdateReview | None) -> None:
         """Add the guards against deletion, finish the review, and register the outputs."""
+        self._run.under_way.append(self.finished)
         safeguard.register(self, children.plan, self.finished, self._descendants)
         children.add_final_snapshot()
         deletion_barrier.require_finished(self._run, children.plan, children.steps)

@@ -3,7 +3,7 @@
 import asyncio
 import os
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Coroutine, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final, cast
@@ -110,7 +110,7 @@ class Monitor(pulumi.ComponentResource):
             await self._review_and_register(configuration, await _children_of(clusters), arguments)
             return configuration
 
-        self._pending = arguments.start(resource_names.MONITOR, register_later())
+        self._start(arguments, register_later())
 
     def _init_from_arguments(self, args: MonitorArgs, opts: pulumi.ResourceOptions | None) -> None:
         """Register the children once the clusters and the Outputs in `args` have resolved."""
@@ -129,7 +129,14 @@ class Monitor(pulumi.ComponentResource):
             await self._review_and_register(configuration, clusters, arguments)
             return configuration
 
-        self._pending = arguments.start(resource_names.MONITOR, register_later())
+        self._start(arguments, register_later())
+
+    def _start(
+        self, arguments: inputs.Inputs, registration: Coroutine[Any, Any, Configuration]
+    ) -> None:
+        """Review and register in the background. A refusal lets the clusters' steps finish."""
+        self._pending = arguments.start(resource_names.MONITOR, registration)
+        run.current().finished.append(self)
 
     def _register_component(self, opts: pulumi.ResourceOptions | None) -> None:
         type_, name = resource_types.MONITOR, resource_names.MONITOR

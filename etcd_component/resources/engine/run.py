@@ -63,15 +63,15 @@ class EngineRun:
     copy_guard: last_whole_state.CopyGuard | None = None
     """The keeper of the last whole state, in an update with `state_files`."""
 
-    has_recovery: bool = False
-    """Whether a review has found a recovery, which no later refusal may interrupt."""
     has_acted: bool = False
     """Whether this run may have changed a machine so far.
 
     A step, a leader transfer and the delivery of files to a client's server all count.
     """
     finished: list[pulumi.Resource] = field(default_factory=list)
-    """The resource `finished` of each cluster, which waits for all steps of that cluster."""
+    """The resource `finished` of each cluster, and a monitor that has a review of its own."""
+    under_way: list[pulumi.Resource] = field(default_factory=list)
+    """The resource `finished` of each cluster whose steps run."""
     failed: list[str] = field(default_factory=list)
     """The names of the resources that have failed so far, or were skipped because of that."""
 
@@ -173,7 +173,7 @@ def _current(read: Callable[[], reading.Past]) -> EngineRun:
                 *read(), invoked=invoked, saved_plan=saved_plan.read(invoked.file("plan"))
             )
         interceptor.install()
-        sdk.watch_end_of_program(own[__name__].finished)
+        sdk.watch_end_of_program(own[__name__].finished, own[__name__].under_way)
         _keep_whole_state(own[__name__])
         _watch_failures(own[__name__])
         _interrupt_quietly(own[__name__])

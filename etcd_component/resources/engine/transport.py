@@ -220,12 +220,10 @@ def _storable(login: Login) -> Login:
     The review refuses such a login earlier, but a program may register a model without a review.
     """
     for key in unnamed_keys.find([login]):
-        current = run.current()
-        line = current.invoked.line
+        line = run.current().invoked.line
         if line.command and not line.is_update:
             return unnamed_keys.omit(login)  # A destroy or a refresh uses the recorded logins.
-        if not current.has_recovery:  # A recovery must not wait for an SSH agent.
-            raise display.run_error(key.refusal())
+        raise display.run_error(key.refusal())
     return login
 
 

@@ -46,7 +46,7 @@ class CopyGuard:
         interceptor.update_end().during(During.STATE_COPY, self._keeping)
 
     def require_copy(self) -> None:
-        """Stop from now on if the copy cannot be made. A recovery goes on without it."""
+        """Stop from now on if the copy cannot be made."""
         self._is_required = True
 
     @contextmanager

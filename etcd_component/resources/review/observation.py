@@ -18,7 +18,6 @@ from etcd_component.observe.nodes.unreachable import mark_absent, mark_kept_pref
 from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.observe.restore.restore_source import FoundBackup, locate
-from etcd_component.plan import recovery
 from etcd_component.plan.build import replan
 from etcd_component.plan.delivery.reachability import find_guarded_removal
 from etcd_component.plan.monitor.build import plan_monitor
@@ -63,11 +62,9 @@ def try_connections(plan: StackPlan) -> StackPlan:
         return plan
     has_sudo = any(node.login.sudo for node in plan.configuration.nodes.values())
     plan = sudo_settings.observe_nodes(plan, has_changes=has_sudo and _has_changes(plan))
-    run = engine_run.current()
-    findings = run.state(SudoFindings)
+    findings = engine_run.current().state(SudoFindings)
     findings.settings |= plan.observed.sudo
     findings.was_served = plan.previous.has_sent_secrets_to
-    run.has_recovery |= recovery.is_exempt(plan)
     return plan
 
 

@@ -24,7 +24,7 @@ from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.checks import BEFORE_CORRECTION, OF_MACHINES, CheckStage, run_stages
 from etcd_component.plan.delivery.early_edits import Evidence
-from etcd_component.plan.recovery import is_exempt, is_recovery
+from etcd_component.plan.recovery import is_recovery
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import removals
 from etcd_component.preview.changes.summary import summarize
@@ -206,7 +206,6 @@ class UpdateReview:
             for plan in self._plan.clusters
         }
         self._run.state(ReviewedClusters).update(self.results)
-        self._run.has_recovery |= is_exempt(self._plan)
 
     def _start_reading_patroni(self, plan: ClusterPlan) -> PatroniBaseline | None:
         """In an update, read Patroni's keys in a thread while the resources are registered."""

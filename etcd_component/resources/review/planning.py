@@ -78,7 +78,6 @@ def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
         commands=frozenset(run.state(RegisteredSteps).names),
         has_prerequisites=declarations.has_prerequisites,
         can_check_restores=bool(run.previous.resources) or not sdk.is_mocked(),
-        has_recovery=run.has_recovery,
         has_sudo_password=sudo_password.is_given(),
         stack=stack_name(),
     )

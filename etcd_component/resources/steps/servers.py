@@ -149,7 +149,7 @@ class Servers:
     def _without_unnamed_keys(self, deliveries: Mapping[str, Delivery]) -> dict[str, Delivery]:
         """Replace each key that must stay out of the state by the recorded key or the agent.
 
-        The review refuses such a key, except in a recovery and for servers that it cannot know yet.
+        The review refuses such a key, except for servers that it cannot know yet.
         The update is under way by now, so those servers still get their files.
         """
         servers = [server for each in deliveries.values() for server in each.servers]

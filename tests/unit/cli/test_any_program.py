@@ -32,6 +32,7 @@ from tests.unit.helpers.clients.moving import keys
 from tests.unit.helpers.plan.demotions import scope
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import stack_of
+from tests.unit.helpers.state.ssh_logins import as_logged_in
 from tests.unit.helpers.state.stored_by_0_2 import STATE
 
 CLIENTS = (
@@ -168,6 +169,18 @@ def test_destroy_needs_a_flag_for_other_resources_and_one_for_dead_machines(
         words.append(errors.split()[-1])
     assert (run(*words, state=state)[0], calls) == (0, [("destroy", "prod")])
     assert "uninstall --cluster etcd --name etcd-2 --remove-data" in capsys.readouterr().err
+
+
+def test_destroy_needs_the_agent_before_its_first_change(capsys, monkeypatch):
+    state = state_of(recorded(as_logged_in(cluster(), private_key=None, agent=True)))
+    calls, words = [], ("destroy", "prod", "--yes", "--skip-unreachable")
+    monkeypatch.setattr(destroy, "pulumi", lambda *words, **_: calls.append(words) or 0)
+    monkeypatch.setattr(logins, "problem", lambda login: "")
+    monkeypatch.delenv("SSH_AUTH_SOCK", raising=False)
+    assert (run(*words, state=state), calls) == ((1, []), [])
+    assert "`ssh-add` your key" in " ".join(capsys.readouterr().err.split())
+    monkeypatch.setenv("SSH_AUTH_SOCK", "/no/such/agent")
+    assert (run(*words, state=state)[0], calls) == (0, [("destroy", "prod")])
 
 
 @pytest.mark.parametrize("is_recorded", [True, False])

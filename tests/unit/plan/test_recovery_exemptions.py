@@ -1,4 +1,4 @@
-"""The refusals that protect secrets and the state give way to a recovery, and to nothing else."""
+"""The refusals that protect secrets and the state give way to no recovery."""
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -9,7 +9,6 @@ from etcd_component.model import Backup, BackupTarget
 from etcd_component.plan.machines import personal_keys
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.settings import plain_backups
-from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
 from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.checking import having_seen, in_run
@@ -50,30 +49,13 @@ def is_refused(check, stack):
     return any(each.is_refusal for each in check(stack))
 
 
-def test_a_repair_passes_only_if_its_member_is_down(check):
-    assert not is_refused(check, update(REPAIR, down=["etcd-1"]))
-    assert is_refused(check, update(REPAIR, down=[]))
+@pytest.mark.parametrize("down", [None, [], ["etcd-1"]])
+def test_a_repair_is_refused(check, down):
+    assert is_refused(check, update(REPAIR, down=down))
 
 
-def test_a_higher_quota_without_an_alarm_is_refused(check):
-    larger = cluster(3, backup=PLAIN, quota_bytes=16 * 1024**3)
-    assert is_refused(check, update(larger, down=[]))
-
-
-@pytest.mark.parametrize("operation", [Operation.UPGRADE, Operation.CREATE])
-def test_an_unfinished_operation_is_no_recovery_by_itself(check, operation):
-    assert is_refused(check, update(down=[], under_way=frozenset([operation])))
-
-
-def test_a_renewal_passes_only_if_the_certificate_has_expired(check):
-    assert not is_refused(check, with_certificate_for(days=-1))
-    assert is_refused(check, with_certificate_for(days=5))
-
-
-def test_the_rest_of_a_rollout_blocks_no_repair(check):
-    edited = with_instance(cluster(3, backup=PLAIN, snapshot_count=5), 1, repair=1)
-    stack = update(edited, down=["etcd-1"], under_way=frozenset([Operation.RESTART]))
-    assert not is_refused(check, stack)
+def test_the_renewal_of_an_expired_certificate_is_refused(check):
+    assert is_refused(check, with_certificate_for(days=-1))
 
 
 def test_an_idle_component_blocks_no_recovery_of_another(check):
@@ -82,7 +64,3 @@ def test_an_idle_component_blocks_no_recovery_of_another(check):
     stack = replace(stack, previous=replace(stack.previous, clusters=both))
     assert is_refused(check, stack)
     assert not is_refused(check, in_run(stack, whole_stack=False))
-
-
-def test_a_later_review_interrupts_no_recovery(check):
-    assert not is_refused(check, in_run(update(), has_recovery=True))

@@ -371,7 +371,7 @@ def test_each_new_machine_whose_sudo_records_is_named(stack, monkeypatch, capsys
     (stack.directory / "sudo").write_text(listing.format("input"))
     with pytest.raises(InvalidInventory) as refused:
         preflight.run("prod")
-    assert [each.problem for each in refused.value.errors] == [Code("first-secrets-recorded")] * 3
+    assert [each.problem for each in refused.value.errors] == [Code("secrets-recorded")] * 3
     for user in "ops", "dba", "watch":
         line = f"`Defaults:{user} !log_input, !log_output`"
         assert (line in warned, line in str(refused.value)) == (True, True)

@@ -6,6 +6,7 @@ from etcd_component.model import Client, Permission, Restore, Role, User
 from etcd_component.model.defrag import Defrag
 from etcd_component.plan.access import size_limit
 from tests.unit.helpers.codes import Code
+from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.checking import refused
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.state.states import after
@@ -48,3 +49,8 @@ def test_a_cluster_past_the_limit_may_shrink_stay_and_grow(count):
 def test_a_restore_is_not_refused():
     restore = Restore(1, "latest", backup="latest")
     assert not refused(after(1), cluster(1, users=users(3), restore=restore))
+
+
+def test_a_repair_brings_no_users():
+    repairing = with_instance(cluster(3, users=users(3)), 1, repair=1)
+    assert refused(after(3), repairing) == [Code("too-many-users")]

@@ -37,9 +37,9 @@ def test_an_update_without_a_preview_says_that_the_state_is_saved_anyway():
     assert "saves the state with that passphrase even if this update fails" in refusal.text
 
 
-def test_a_recovery_only_gets_a_warning():
+def test_a_recovery_is_refused_too():
     found = checked(KEY_SERVICE, PASSPHRASE, restore=Restore(1, "etcd-1", survivor="etcd-1"))
-    assert found == ([], [Code("passphrase-returns")])
+    assert found == ([Code("passphrase-returns")], [])
 
 
 def test_another_key_only_gets_a_warning():

@@ -1,10 +1,9 @@
-"""Without room for its state, only a recovery starts."""
+"""Without room for its state, no update starts."""
 
 from dataclasses import replace
 from pathlib import Path
 
 from etcd_component.plan.checks import CheckStage, run_stages
-from etcd_component.plan.engine import state_room
 from etcd_component.plan.observations import PatroniView
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.state.records.shortage import Shortage
@@ -17,7 +16,7 @@ RESTART, QUOTA = setting(log_level="warn"), setting(quota_bytes=2**34)
 HEALTHY = {"etcd": PatroniView(ScopesReading())}
 ALARM = {"etcd": PatroniView(ScopesReading(), alarms={"NOSPACE"}, raises_quota=True)}
 NO_ROOM = [Code("no-room-for-state", directory="/home/state")]
-REFUSED, WARNED, PASSED = (NO_ROOM, []), ([], NO_ROOM), ([], [])
+REFUSED, PASSED = (NO_ROOM, []), ([], [])
 
 
 def update(edit, patroni):
@@ -35,17 +34,11 @@ def test_an_ordinary_update_is_refused_with_the_directory_and_the_fix():
     assert verdict(having_seen(stack, state_shortage=None)) == PASSED
     assert verdict(stack) == REFUSED
     assert str(*verdict(stack)[0]).endswith("at least 6 MiB, and repeat the command")
-    assert state_room.may_stop_update(stack)
 
 
-def test_a_higher_quota_starts_only_to_end_an_alarm():
-    assert verdict(update(QUOTA, ALARM)) == WARNED
-    assert not state_room.may_stop_update(update(QUOTA, ALARM))
-    assert verdict(update(QUOTA, HEALTHY)) == REFUSED
-
-
-def test_a_preview_that_asks_no_member_refuses_no_possible_recovery():
-    assert verdict(in_run(update(QUOTA, {}), is_preview=True)) == WARNED
+def test_a_recovery_is_refused_too():
+    assert verdict(update(QUOTA, ALARM)) == REFUSED
+    assert verdict(in_run(update(QUOTA, {}), is_preview=True)) == REFUSED
 
 
 def test_an_unchanged_cluster_does_not_block_the_recovery_of_another():

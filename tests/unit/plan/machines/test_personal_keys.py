@@ -8,26 +8,24 @@ import pytest
 from etcd_component.advice.text import render_for_arguments
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.model import Client, Delivery, Login, Monitor, Permission, stored_servers
-from etcd_component.model.errors import ReportedError
+from etcd_component.model.errors import InvalidInventory, ReportedError
 from etcd_component.model.resource_types import SERVERS
 from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.observations import PatroniView
-from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.cli.stacks import state_of
 from tests.unit.helpers.codes import Code
+from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import Recording, cluster, node, record, recorded
-from tests.unit.helpers.state.exported import stack_of
 from tests.unit.helpers.state.ssh_logins import as_logged_in, relogin_result
 from tests.unit.helpers.state.states import after, after_update_to, state
 
 FILE, TEXT = "/home/me/.ssh/id_ed25519", "-----BEGIN OPENSSH PRIVATE KEY----- of a person"
 MINE = {"private_key": TEXT, "unnamed_key": FILE}
 REFUSAL = Code("ssh-key-unnamed", file=FILE)
-WARNING = Code("ssh-key-stored-in-recovery", file=FILE)
 QUOTA = {"quota_bytes": 2 * cluster().settings.quota_bytes}
 
 
@@ -73,29 +71,18 @@ def test_bastions_the_monitor_and_servers_are_covered():
 
 
 @pytest.mark.parametrize(
-    ("model", "seen", "is_recovery"),
+    ("model", "seen"),
     [
-        (repairing(), {"down": frozenset(["etcd-1"])}, True),
-        (repairing(), {}, False),
-        (repairing(), None, True),
-        (cluster(3, **QUOTA), {"alarms": [NOSPACE], "raises_quota": True}, True),
-        (cluster(3, **QUOTA), {}, False),
-        (cluster(3, snapshot_count=5), None, False),
+        (repairing(), {"down": frozenset(["etcd-1"])}),
+        (repairing(), None),
+        (cluster(3, **QUOTA), {"alarms": [NOSPACE], "raises_quota": True}),
     ],
 )
-def test_only_a_recovery_goes_on_with_a_warning(model, seen, is_recovery):
-    plan = stack_plan_of(after(3), as_logged_in(model, **MINE))
-    if seen is not None:
-        plan = having_seen(plan, patroni={"etcd": PatroniView(ScopesReading(), **seen)})
-    assert checked(plan) == (([], [WARNING]) if is_recovery else ([REFUSAL], []))
-
-
-def test_an_interrupted_creation_is_no_recovery():
-    created = stack_of(after(3))
-    unfinished = replace(created.cluster("etcd"), under_way=frozenset([Operation.CREATE]))
-    begun = replace(created, clusters={"etcd": unfinished})
-    plan = stack_plan_of(begun, as_logged_in(repairing(), **MINE))
-    assert checked(plan) == ([REFUSAL], [])
+def test_a_recovery_is_refused_too_and_passes_with_an_agent(model, seen):
+    views = {} if seen is None else {"etcd": PatroniView(ScopesReading(), **seen)}
+    for login, refusals in (MINE, [REFUSAL]), ({"private_key": None, "agent": True}, []):
+        plan = stack_plan_of(after(3), as_logged_in(model, **login))
+        assert checked(having_seen(plan, patroni=views)) == (refusals, [])
 
 
 def test_a_destroy_and_the_recovery_of_another_component_are_not_refused():
@@ -108,11 +95,12 @@ def test_a_destroy_and_the_recovery_of_another_component_are_not_refused():
     assert checked(in_run(growing, whole_stack=False)) == ([REFUSAL], [])
 
 
-def test_the_steps_of_a_reviewed_recovery_get_the_key():
-    repaired = record(
-        as_logged_in(repairing(), **MINE), review=True, before=state(recorded(cluster(3)))
-    )
-    assert TEXT in str(repaired.command("etcd-1-member").inputs)
+@pytest.mark.parametrize("review", [False, True])
+def test_no_step_of_a_recovery_gets_the_key(review):
+    model, recording = as_logged_in(repairing(), **MINE), Recording()
+    with pytest.raises((pulumi.RunError, InvalidInventory), match="would go into the state"):
+        record(model, review=review, recording=recording, before=state(recorded(cluster(3))))
+    assert TEXT not in str(recording.resources)
 
 
 def test_without_a_review_no_step_gets_the_key():
@@ -140,8 +128,15 @@ def test_relogin_stores_no_unnamed_key(capsys):
     assert f"`ssh-add {FILE}`" in " ".join(capsys.readouterr().err.split())
 
 
-def test_the_words_for_a_key_that_a_recovery_stores():
-    _, (warning,) = checked(stack_plan_of(after(3), as_logged_in(repairing(), **MINE)))
-    stores = f"this recovery stores your private SSH key {FILE} in the state"
-    assert str(warning).startswith(f"{stores}; to keep it out, run `ssh-add {FILE}`")
-    assert warning.afterwards == f"{stores}, so replace that key on the machines"
+@pytest.mark.parametrize("login", [{"private_key": None, "agent": True}, {"private_key": "new"}])
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_relogin_removes_every_copy_of_a_stored_key(login, is_lost):
+    model = with_instance(cluster(3), 3, lost=is_lost)
+    before = as_logged_in(
+        model, private_key=TEXT, bastion=Login("gate", 22, "me", private_key=TEXT)
+    )
+    exported = {"version": 3, **state_of(recorded(before, before=LastUpdate()))}
+    assert TEXT in str(exported)
+    after = as_logged_in(model, **login, bastion=Login("gate", 22, "me", **login))
+    status, (imported,) = relogin_result(exported, after)
+    assert (status, TEXT in str(imported)) == (0, False)

@@ -1,4 +1,4 @@
-"""No machine gets its first secret while its sudo is seen to record it, except in a recovery."""
+"""No machine gets a secret while its sudo is seen to record it."""
 
 from dataclasses import replace
 
@@ -10,7 +10,7 @@ from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.observations import PatroniView, UploadTrial
 from etcd_component.remote_agent import sudo_probe
 from etcd_component.resources.engine import run
-from etcd_component.resources.review import observation, planning
+from etcd_component.resources.review import observation
 from etcd_component.resources.steps import servers
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -22,10 +22,10 @@ from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster, node, recorded
 from tests.unit.helpers.state.exported import stack_of, state_after
+from tests.unit.helpers.state.ssh_logins import as_logged_in
 from tests.unit.helpers.state.states import NEW, after
 
-REFUSED, SKIPPED = Code("first-secrets-recorded"), Code("server-skipped-for-sudo")
-WARNED = Code("sudo-records-secrets")
+REFUSED, SKIPPED = Code("secrets-recorded"), Code("server-skipped-for-sudo")
 FIRST, SECOND, FOURTH, OTHER = "10.10.10.10", "10.10.10.11", "10.10.10.13", "10.10.20.10"
 
 
@@ -91,34 +91,35 @@ def test_the_words_for_new_machines_that_record(site):
         f"etcd-1 ({FIRST}), etcd-2 ({SECOND}): sudo records the input of admin, and would write"
         f" passwords and keys to its log; as root on {FIRST}, run `visudo` and add the line"
         f" `Defaults:admin !log_input, !log_output` at the very end (likewise on {SECOND})"
+        "; or log in as root, with etcd:sshUser: root"
     )
 
 
-def test_an_added_member_is_refused_and_a_running_one_only_warned_of(site):
+def test_a_running_member_is_refused_too_and_its_secrets_are_to_be_replaced(site):
     plan = site.review(stack_plan_of(after(3), cluster(4)), FIRST, FOURTH)
-    assert (plan.refusals, plan.warnings) == ((REFUSED,), (WARNED,))
-    assert plan.refusals[0].place == f"etcd-4 ({FOURTH})"
+    assert (plan.refusals, plan.warnings) == ((REFUSED, REFUSED), ())
+    replaces = {each.place: "To replace the secrets" in str(each) for each in plan.refusals}
+    assert replaces == {f"etcd-1 ({FIRST})": True, f"etcd-4 ({FOURTH})": False}
 
 
-@pytest.mark.parametrize(("address", "is_refused"), [(OTHER, True), (FIRST, False)])
-def test_a_monitor_or_server_is_new_unless_its_machine_has_a_member(site, address, is_refused):
+def test_a_new_monitor_or_server_is_refused(site):
     for plan in (
-        stack_plan_of(after(3), cluster(3), monitor=Monitor(node(address))),
-        stack_plan_of(after(3), with_server(address=address)),
+        stack_plan_of(after(3), cluster(3), monitor=Monitor(node(OTHER))),
+        stack_plan_of(after(3), with_server()),
     ):
-        assert site.review(plan, address).refusals == (REFUSED,) * is_refused
+        assert site.review(plan, OTHER).refusals == (REFUSED,)
 
 
-def test_another_login_makes_no_machine_new(site):
+def test_another_login_with_sudo_is_refused_too(site):
     login = replace(node(FIRST).login, user="ops")
     model = edit_first(cluster(3, snapshot_count=5), node=replace(node(FIRST), login=login))
     plan = site.review(stack_plan_of(after(3), model), FIRST)
-    assert (plan.refusals, plan.warnings) == ((), (WARNED,))
+    assert (plan.refusals, plan.warnings) == ((REFUSED,), ())
 
 
-def test_a_member_that_moves_has_had_secrets(site):
+def test_a_member_that_moves_is_refused(site):
     plan = site.review(stack_plan_of(after(3), edit_first(cluster(3), node=node(OTHER))), OTHER)
-    assert (plan.refusals, plan.warnings) == ((), (WARNED,))
+    assert (plan.refusals, plan.warnings) == ((REFUSED,), ())
 
 
 @pytest.mark.parametrize(
@@ -148,28 +149,31 @@ def test_a_recorded_server_has_had_none_after_an_obstacle_or_a_failed_first_upda
         assert not state.has_sent_secrets_to(server)
 
 
-def test_a_recovery_warns_of_a_new_member_and_skips_a_new_server(site):
-    plan = site.review(in_repair(stack_plan_of(after(3), with_server(4))), FOURTH, OTHER)
-    assert (plan.refusals, plan.warnings) == ((), (WARNED, SKIPPED))
+def test_a_recovery_is_refused_for_a_member_and_skips_a_new_server(site):
+    plan = site.review(in_repair(stack_plan_of(after(3), with_server())), FIRST, OTHER)
+    assert (plan.refusals, plan.warnings) == ((REFUSED,), (SKIPPED,))
     assert "sudo records the input" in server_of(plan).login.obstacle[0]
 
 
-def test_a_repair_of_a_serving_member_is_no_recovery(site):
-    plan = stack_plan_of(after(3), edit_first(cluster(4), repair=1))
+def test_a_restore_is_refused_before_its_inspection_and_passes_as_root(site):
+    model = cluster(3, restore=Restore(1, backup="latest"))
+    plan = site.review(stack_plan_of(after(3), model), FIRST)
+    assert run_stages(plan, CheckStage.CONNECTIONS).refusals == (REFUSED,)
+    as_root = as_logged_in(model, user="root", sudo=False)
+    assert site.review(stack_plan_of(after(3), as_root), FIRST).refusals == ()
+
+
+def test_a_repair_of_a_serving_member_skips_no_server(site):
+    plan = stack_plan_of(after(3), edit_first(with_server(), repair=1))
     plan = having_seen(plan, patroni={"etcd": PatroniView(ScopesReading())})
-    assert site.review(plan, FOURTH).refusals == (REFUSED,)
+    assert site.review(plan, OTHER).refusals == (REFUSED,)
 
 
-def test_the_rest_of_a_failed_first_update_is_no_recovery(site):
+def test_the_rest_of_a_failed_first_update_skips_no_server(site):
     record = edit_record(stack_of(after(3)), under_way=frozenset({Operation.CREATE}))
-    assert site.review(in_repair(stack_plan_of(record, cluster(4))), FOURTH).refusals == (REFUSED,)
-
-
-def test_a_monitor_does_not_interrupt_the_recovery_of_another_review(site):
-    site.review(in_repair(stack_plan_of(after(3), cluster(3))))
-    plan = stack_plan_of(after(3), monitor=Monitor(node(OTHER)))
-    plan = site.review(replace(plan, run=planning.context(site.run, whole_stack=False)), OTHER)
-    assert (plan.refusals, plan.warnings) == ((), (WARNED,))
+    assert site.review(in_repair(stack_plan_of(record, with_server())), OTHER).refusals == (
+        REFUSED,
+    )
 
 
 def test_a_server_from_an_output_is_asked_before_its_delivery_and_no_other_twice(site):
@@ -198,9 +202,9 @@ def test_an_adoption_is_checked_even_by_a_preview_without_drift(site):
     assert run_stages(site.review(plan, FIRST), CheckStage.CONNECTIONS).refusals == (REFUSED,)
 
 
-def test_the_restore_that_rebuilds_a_cluster_only_warns(site):
+def test_the_restore_that_rebuilds_a_cluster_is_refused(site):
     plan = site.review(stack_plan_of(NEW, cluster(1, restore=Restore(1, backup="latest"))), FIRST)
-    assert (plan.refusals, plan.warnings) == ((), (WARNED,))
+    assert (plan.refusals, plan.warnings) == ((REFUSED,), ())
 
 
 @pytest.mark.parametrize("answer", [SudoSettings(), SudoSettings(failure="no route")])

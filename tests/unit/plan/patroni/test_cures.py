@@ -209,5 +209,5 @@ def test_giving_up_a_restore_excuses_no_new_setting():
 def test_the_removal_of_a_learner_is_a_recovery_only_if_it_is_lost(edit, recovers):
     model = host(3, learner=True)(used())
     stack = update(edit(model), READ, parse(exported(model)))
-    assert (is_recovery(stack), recovery.is_exempt(stack)) == (recovers, recovers)
+    assert is_recovery(stack) == recovers
     assert refusals(stack) == []

@@ -13,7 +13,8 @@ from etcd_component.model import Restore
 from etcd_component.plan.settings.options import refuse_unworkable
 from etcd_component.render import yaml_text
 from tests.unit.helpers.codes import Code
-from tests.unit.helpers.plan.checking import in_run, refused
+from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.plan.checking import refused
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
 from tests.unit.helpers.state.states import NEW, after_update_to
@@ -223,14 +224,12 @@ def test_a_log_file_must_be_in_the_data_directory_of_each_member():
     assert verdicts(after_update_to(declared(ROTATING)), model) == [True]
 
 
-@pytest.mark.parametrize(
-    ("written", "is_refused"), [({"host-whitelist": "a"}, False), (NO_HTTP2, True)]
-)
-def test_a_recovery_goes_on_with_a_new_option_unless_that_stops_etcd(written, is_refused):
-    plan = stack_plan_of(after_update_to(declared({})), declared(written))
-    assert [each.is_refusal for each in refuse_unworkable(plan)] == [True]
-    recovery = in_run(plan, has_recovery=True)
-    assert [each.is_refusal for each in refuse_unworkable(recovery)] == [is_refused]
+@pytest.mark.parametrize("written", [{"host-whitelist": "a"}, NO_HTTP2])
+def test_a_recovery_is_refused_a_new_option_too(written):
+    repairing = with_instance(declared(written), 1, repair=1)
+    (refusal,) = refuse_unworkable(stack_plan_of(after_update_to(declared({})), repairing))
+    assert refusal.is_refusal
+    assert str(refusal).endswith("or undo that edit")
 
 
 @pytest.mark.parametrize(

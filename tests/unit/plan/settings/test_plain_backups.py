@@ -9,12 +9,10 @@ import pytest
 from etcd_component import BackupArgs, EtcdCluster
 from etcd_component.model import AgeKey, Backup, BackupTarget, Restore
 from etcd_component.plan.checks import CheckStage, run_stages
-from etcd_component.plan.observations import PatroniView
-from etcd_component.shared.patroni.scope import ScopesReading
 from tests.unit.helpers.codes import Code
-from tests.unit.helpers.model.models import cluster_at, with_instance
-from tests.unit.helpers.plan.checking import having_seen, in_run, refused
-from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.plan.checking import in_run, refused
+from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster, record, recorded
 from tests.unit.helpers.state.states import NEW, created
 from tests.unit.inventory.samples import ADDRESS, S3
@@ -75,8 +73,9 @@ def test_an_existing_stack_is_refused_and_false_changes_no_resource():
     assert recorded(after).resources == recorded(before).resources
 
 
-def test_a_restore_into_a_new_stack_only_warns():
-    assert verdicts(stack_plan_of(NEW, cluster(3, backup=PLAIN, restore=LATEST))) == WARNED
+def test_a_restore_into_a_new_stack_needs_the_decision_too():
+    for backup, expected in (PLAIN, REFUSED), (replace(PLAIN, allows_plain=True), []):
+        assert verdicts(stack_plan_of(NEW, cluster(3, backup=backup, restore=LATEST))) == expected
 
 
 @pytest.mark.parametrize(
@@ -89,50 +88,19 @@ def test_a_restore_into_a_new_stack_only_warns():
         with_instance(cluster(3, backup=PLAIN), 3, repair=1),
     ],
 )
-def test_a_recovery_only_warns(after):
-    assert verdicts(edit(PLAIN, after)) == WARNED
+def test_a_recovery_is_refused_too(after):
+    assert verdicts(edit(PLAIN, after)) == REFUSED
 
 
 @pytest.mark.parametrize(
-    ("seen", "expected"),
-    [
-        ({}, REFUSED),
-        ({"down": frozenset({"etcd-3"})}, WARNED),
-        ({"has_new_root_password": True}, WARNED),
-        (None, WARNED),
-    ],
+    ("before", "expected"),
+    [(PLAIN, WARNED), (Backup(), REFUSED), (ENCRYPTED, REFUSED), (Backup(targets=(NAS,)), REFUSED)],
 )
-def test_a_removal_passes_if_it_may_be_a_recovery(seen, expected):
-    views = {} if seen is None else {"etcd": PatroniView(ScopesReading(), **seen)}
-    assert verdicts(having_seen(edit(PLAIN, cluster(2, backup=PLAIN)), patroni=views)) == expected
-
-
-@pytest.mark.parametrize(("end", "expected"), [("2020", WARNED), ("2999", REFUSED)])
-def test_the_renewal_of_an_expired_certificate_only_warns(end, expected):
-    stack = edit(PLAIN, cluster(3, backup=PLAIN))
-    (plan,) = stack.clusters
-    issued = plan.previous.pki.certificates
-    own = replace(issued["etcd-1"], end=f"{end}-01-01T00:00:00Z")
-    pki = replace(plan.previous.pki, certificates={**issued, "etcd-1": own})
-    plan = plan_of(replace(plan.previous, pki=pki), plan.cluster)
-    assert verdicts(replace(stack, clusters=(plan,))) == expected
-
-
-def test_the_backups_of_one_cluster_block_no_recovery_of_another():
-    other = cluster_at("other", {1: 21}, backup=PLAIN)
-    stack = stack_plan_of(created(other), cluster(3, restore=LATEST), other)
-    assert verdicts(stack) == WARNED
-
-
-@pytest.mark.parametrize("before", [Backup(), ENCRYPTED, Backup(targets=(NAS,))])
-def test_an_edit_beside_a_recovery_begins_no_leak(before):
-    assert verdicts(edit(before, with_lost_member(PLAIN))) == REFUSED
-
-
-def test_a_restore_may_add_a_target_but_not_end_the_encryption():
-    restoring = cluster(3, backup=PLAIN, restore=LATEST)
-    assert verdicts(edit(Backup(), restoring)) == WARNED
-    assert verdicts(edit(ENCRYPTED, restoring)) == REFUSED
+def test_an_idle_component_goes_on_unless_it_begins_a_leak(before, expected):
+    stack = edit(before, cluster(3, backup=PLAIN))
+    both = {**stack.previous.clusters, "other": stack.previous.cluster("etcd")}
+    stack = replace(stack, previous=replace(stack.previous, clusters=both))
+    assert verdicts(in_run(stack, whole_stack=False)) == expected
 
 
 def test_a_destroy_or_a_refresh_that_runs_the_program_passes():

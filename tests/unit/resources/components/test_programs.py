@@ -88,7 +88,7 @@ def test_exported_cluster_has_its_outputs_and_no_login(args):
 def test_program_that_fails_has_not_declared_all_its_clusters(monkeypatch, fails):
     root = SimpleNamespace(register_outputs=lambda _: None)
     monkeypatch.setattr(pulumi.runtime, "get_root_resource", lambda: root)
-    sdk.watch_end_of_program([])
+    sdk.watch_end_of_program([], [])
     with contextlib.suppress(KeyError):
         try:
             if fails:

@@ -116,16 +116,16 @@ def test_a_secret_of_another_resource_is_not_taken_for_a_visible_value():
     assert is_exposed("archive_url", URL, stack_of(parse({"deployment": {"resources": [own]}})))
 
 
-def test_a_recovery_only_gets_a_warning(said):
+def test_a_recovery_is_refused_too_and_passes_without_the_edit():
     before = state_of(lambda: EtcdCluster("etcd", nodes(*ADDRESSES)))
 
-    def program():
-        args = nodes(*ADDRESSES, secret("10.10.10.99"))
+    def program(**more):
+        args = nodes(*ADDRESSES, "10.10.10.99", **more)
         args["nodes"][2]["lost"] = True
         EtcdCluster("etcd", args)
 
+    assert "undo that edit" in refusal(lambda: program(archive_url=secret(URL)), before)
     assert "etcd-4-member" in record(program, before).commands
-    assert "nodes[3].address: it is a secret, but this recovery writes it" in str(said)
 
 
 def test_a_failed_create_is_no_recovery():

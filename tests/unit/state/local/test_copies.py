@@ -213,9 +213,9 @@ def test_another_backend_has_no_files():
 
 @pytest.mark.parametrize(("number", "is_short"), [(errno.EDQUOT, True), (errno.EROFS, False)])
 def test_a_quota_is_a_shortage_although_the_disk_has_room(stack, monkeypatch, number, is_short):
-    assert not room.find_shortage(stack, 5)
+    assert not room.find_shortage(stack)
     monkeypatch.setattr(os, "posix_fallocate", failing(number), raising=False)
-    assert bool(room.find_shortage(stack, 5)) is is_short
+    assert bool(room.find_shortage(stack)) is is_short
 
 
 def test_only_the_errors_of_this_state_are_explained(stack):
