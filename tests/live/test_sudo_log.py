@@ -98,6 +98,10 @@ def test_the_life_of_a_cluster_leaves_no_secret_in_the_log(nodes, project, trans
         key = secret_patterns([shell(nodes, SERVER, "cat /etc/etcd-client/app/client.key")])
         assert key & logged(nodes, project, SERVER)
 
+        assert "its sudo was seen to record" in " ".join(stack.status().text.split())
+        refusal(stack.up(check=False))
+        assert logged(nodes, project, SERVER) == set()
+
         follow_sudo_advice(nodes, SERVER, warned)
         take_secrets()
         assert "sudo records" not in replace_secrets(3)

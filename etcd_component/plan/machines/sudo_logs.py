@@ -98,12 +98,12 @@ def list_nodes(stack: StackPlan) -> Iterator[Recipient]:
 
 
 def list_new_servers(stack: StackPlan) -> Iterator[Recipient]:
-    """Yield the servers in the clients' `hosts` that have had no secret.
+    """Yield the servers in the clients' `hosts` that have had no secret, or were seen to record.
 
-    The delivery itself warns of the sudo on the others.
+    The delivery itself asks the sudo of the others, in the session that it opens anyway.
     """
     for server in stack.configuration.servers:
-        if not stack.previous.has_sent_secrets_to(server):
+        if not stack.previous.is_served(server):
             yield Recipient("", server, is_first=True)
 
 

@@ -64,7 +64,7 @@ def try_connections(plan: StackPlan) -> StackPlan:
     plan = sudo_settings.observe_nodes(plan, has_changes=has_sudo and _has_changes(plan))
     findings = engine_run.current().state(SudoFindings)
     findings.settings |= plan.observed.sudo
-    findings.was_served = plan.previous.has_sent_secrets_to
+    findings.was_served = plan.previous.is_served
     return plan
 
 

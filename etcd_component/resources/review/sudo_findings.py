@@ -15,7 +15,7 @@ class SudoFindings:
     settings: dict[Account, SudoSettings] = field(default_factory=dict)
     """The answers of the machines, so that the delivery need not ask them again."""
     was_served: Callable[[Node], bool] = lambda _: False
-    """A function that says whether an earlier update has sent secrets to a machine."""
+    """A function that says whether a server may get secrets before its sudo was asked."""
 
     def check_server(self, server: Node) -> Node:
         """Return a client's server, with its login blocked if sudo may record its first secret.

@@ -5,7 +5,8 @@ from dataclasses import replace
 from typing import Any
 
 from etcd_component.advice.terms import Terms
-from etcd_component.model import resource_names, resource_types, stored_servers
+from etcd_component.advice.text import Text
+from etcd_component.model import Delivery, Node, resource_names, resource_types, stored_servers
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.decoding import from_json
 from etcd_component.shared.access.removed import RemovedAccess
@@ -13,6 +14,7 @@ from etcd_component.shared.io.proxy import LOGIN_NAME
 from etcd_component.shared.machine.node_services import BACKUP
 from etcd_component.state import release_0_1
 from etcd_component.state.decoding import access, destroy, machines, pki, under_way
+from etcd_component.state.formats import RECORDING_SERVERS
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.adoption import AdoptionRecord
 from etcd_component.state.records.cluster import ClusterRecord
@@ -59,11 +61,7 @@ def cluster_record(state: LastUpdate, cluster: str, names: Sequence[str]) -> Clu
         left_behind=_left_behind(state, cluster),
         tracks_left_behind=state.is_stashed(stash("left-behind")),
         declared=outputs.get("desired") or {},
-        deliveries=stored_servers.decode(
-            state.secret_text(
-                resource_types.SERVERS, resource_names.servers(cluster), stored_servers.OUTPUT
-            )
-        ),
+        deliveries=_deliveries(state, cluster),
         removed_access=_removed_access(state, cluster),
         endpoints=tuple(outputs.get("endpoints") or ()),
         installed_backup=backup,
@@ -98,6 +96,24 @@ def _last_begun_restore(instances: _Instances) -> int:
     """
     claimed = (each.claim.counters.restored for each in instances.values() if each.claim)
     return max((*claimed, *(each.restore.begun for each in instances.values())), default=0)
+
+
+def _deliveries(state: LastUpdate, cluster: str) -> dict[str, Delivery]:
+    """Return the clients' servers. The login is blocked on those whose sudo was seen to record."""
+    kind = resource_types.SERVERS
+    stored = state.secret_text(kind, resource_names.servers(cluster), stored_servers.OUTPUT)
+    recording = state.output(kind, resource_names.recording_servers(cluster), RECORDING_SERVERS)
+
+    def blocked(server: Node) -> Node:
+        if server.address not in (recording or ()):
+            return server
+        return server.with_obstacle(
+            "it gets no secrets, because its sudo was seen to record them",
+            Text("run {pulumi:up}, which says how to exempt the login"),
+        )
+
+    deliveries = stored_servers.decode(stored)
+    return {name: each.with_each_server(blocked) for name, each in deliveries.items()}
 
 
 def _left_behind(state: LastUpdate, cluster: str) -> tuple[LeftBehind, ...]:

@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Delivery, Monitor, Restore
+from etcd_component.model.resource_types import SERVERS
 from etcd_component.observe.connections import sudo_settings
 from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.observations import PatroniView, UploadTrial
@@ -16,12 +17,13 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.sudo import sudo_listing
 from etcd_component.ssh.sudo.sudo_listing import SudoSettings
+from etcd_component.state.last_update import parse
 from tests.unit.helpers.clients.simulated_servers import MAIN
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster, node, recorded
-from tests.unit.helpers.state.exported import stack_of, state_after
+from tests.unit.helpers.state.exported import export, stack_of, state_after
 from tests.unit.helpers.state.ssh_logins import as_logged_in
 from tests.unit.helpers.state.states import NEW, after
 
@@ -51,6 +53,7 @@ def site(monkeypatch):
     # These are shared, so they must not see the patches.
     after(3)
     recorded(with_server())
+    recorded(with_server(address=FIRST))
     made = Site()
     monkeypatch.setattr(sudo_probe, "ask", made.ask)
     made.run = run.EngineRun()
@@ -233,3 +236,28 @@ def test_a_create_takes_the_answer_from_the_test_of_its_uploads(site, monkeypatc
     site.asked.clear()
     (refusal,) = site.review(stack_plan_of(NEW, with_server(1, FIRST))).refusals
     assert (refusal.place, site.asked) == (f"etcd-1 ({FIRST}), server {FIRST}", [])
+
+
+def seen_to_record(address):
+    """Return the record after an update whose delivery has seen this server's sudo record."""
+    exported = export(recorded(with_server(address=address)), revealed=True)
+    resources = exported["deployment"]["resources"]
+    (own,) = (each for each in resources if each["type"] == SERVERS)
+    urn = own["urn"].replace("etcd-servers", "etcd-recording-servers")
+    resources.append(own | {"urn": urn, "outputs": {"addresses": [address]}})
+    return stack_of(parse(exported))
+
+
+@pytest.mark.parametrize("address", [OTHER, FIRST])
+def test_a_server_that_was_seen_to_record_gets_no_secret_until_that_has_ended(site, address):
+    record = seen_to_record(address)
+    assert [bool(each.login.obstacle) for each in record.servers] == [True]
+    plan = stack_plan_of(record, with_server(address=address))
+    assert server_of(site.review(plan, address)).login.obstacle
+    exempted = site.review(plan)
+    assert (exempted.refusals, server_of(exempted).login.obstacle) == ((), ())
+
+
+def test_a_server_that_was_seen_to_record_holds_up_no_recovery(site):
+    plan = site.review(in_repair(stack_plan_of(seen_to_record(OTHER), with_server())), OTHER)
+    assert (plan.refusals, plan.warnings) == ((), (SKIPPED,))
