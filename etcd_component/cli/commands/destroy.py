@@ -93,8 +93,8 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     failed = find_unreachable(uninstalls, partial(_relogin, stack))
     reachable = {each.owner for each in uninstalls} - failed.keys()
     # Without a login, a destroy can stop a member only by deleting its machine.
-    stopped = (e for e in views if others or reachable & previous.cluster(e).instances.keys())
-    destroy_patroni.refuse_in_use(stack, previous, {name: views[name] for name in stopped})
+    stoppable = {*previous.instances} if others else reachable
+    destroy_patroni.refuse_in_use(stack, previous, views, stoppable)
     losses = _postgresql_warnings(primaries.describe_planned_destroy, views)
     live = primaries.live_names([scope for each in views.values() for scope in each.reading.scopes])
     question = f"Destroy the stack {stack}{live and f', and with it the etcd of {live}'}?"

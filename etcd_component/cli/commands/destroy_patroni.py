@@ -1,6 +1,6 @@
 """The check that `destroy` takes no cluster away from a running Patroni."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping, Sequence, Set
 
 from etcd_component.advice.text import Text
 from etcd_component.cli.stack import Stack
@@ -14,10 +14,18 @@ from etcd_component.state.records.stack import StackRecord
 _THEN_UPDATE = Text(" and run {pulumi:up} first")
 
 
-def refuse_in_use(stack: str, previous: StackRecord, views: Mapping[str, PatroniView]) -> None:
-    """Raise ReportedError if Patroni depends on a cluster. `views` has the keys of each."""
+def refuse_in_use(
+    stack: str, previous: StackRecord, views: Mapping[str, PatroniView], stoppable: Set[str]
+) -> None:
+    """Raise ReportedError if Patroni depends on a cluster. `views` has the keys of each.
+
+    Unread keys count only if the destroy can stop a member, which must be among `stoppable`. Once
+    all machines are gone, a program could never apply an acceptance.
+    """
     for name, seen in views.items():
         record = previous.cluster(name)
+        if seen.is_unread and stoppable.isdisjoint(record.instances):
+            continue
         # Load the inventory only if its acceptance can matter.
         if not deletion.find_objection(record, seen, accepted=()):
             continue

@@ -264,6 +264,14 @@ def test_unread_keys_hold_up_only_a_destroy_that_can_stop_a_member(
     )
 
 
+def test_a_running_scope_holds_up_a_destroy_even_without_any_login(monkeypatch):
+    Commands(Situation(), monkeypatch)
+    monkeypatch.setattr(logins, "problem", lambda _: "it is off")
+    monkeypatch.setattr(destroy, "_destroy", lambda *_: 0)
+    stored = exported(3, safeguard=False)
+    assert run("destroy", "test", "--yes", "--skip-unreachable", state=stored)[0] == 1
+
+
 @pytest.mark.parametrize(
     "primary",
     [
