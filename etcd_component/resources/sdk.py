@@ -8,7 +8,7 @@ fails. `engine.sdk_check` detects the changes that cause no error.
 import asyncio
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import Any
 
 import grpc  # type: ignore[import-untyped]
@@ -19,6 +19,7 @@ from pulumi.runtime.proto import engine_pb2, resource_pb2
 from pulumi.runtime.sync_await import _sync_await
 
 from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.resources.messages import display
 from etcd_component.ssh.errors import WorkstationError
@@ -192,7 +193,7 @@ async def _await_registrations(resources: Sequence[pulumi.Resource]) -> None:
 async def _await_each(resources: Sequence[pulumi.Resource]) -> None:
     """Wait until each resource is registered or has failed, also one that is added meanwhile."""
     for each in resources:
-        with suppress(Exception):  # The SDK raises it again.
+        with ignoring(Exception):  # The SDK raises it again.
             await each.urn.future()
 
 
