@@ -36,7 +36,7 @@ def loaded(variables):
         ("etcd_listen_address: %s", "'::'", ["'[::]'"]),
         ("etcd_cert_names: %s", "[a.io, 192.0.2.9]", ["a.io., 192.0.2.9", "DNS:a.io,IP:192.0.2.9"]),
         ("etcd_revoked: %s", "[0A1B]", ["0A1B", "serial=0A1B", "['0x0a1b']"]),
-        ("etcd_revoked: %s", "['5577006791947779410']", ["'5577006791947779410'"]),
+        ("etcd_revoked: %s", "['55770067919477794']", ["'55770067919477794'"]),
         ("etcd_ca_trusted: %s", "[1]", ["1", "'1'"]),
         ("etcd_snapshot_count: %s", "100000", ["'100_000'"]),
         ("etcd_safeguard: %s", "true", ["enabled", "t"]),
