@@ -221,6 +221,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
     ],
     CheckStage.OBSERVED: [
         restore_refusals.refuse_if_done_elsewhere,
+        unfilled_secrets.refuse_after_search,
         running_etcd.warn_if_in_the_way,
         saved_plan.refuse_changed_values,
         # The keys of a cluster that is adopted can be read only after its inspection.

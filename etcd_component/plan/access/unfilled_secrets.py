@@ -18,6 +18,7 @@ from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.state.records.stack import StackRecord
 
 _ROOT_PASSWORD: Final = "etcd_root_password"  # noqa: S105 - a parameter
+_PASSPHRASE: Final = "etcd_backup.passphrase"  # noqa: S105 - a parameter
 _PROXY_LOGIN: Final = "etcd_proxy_login"
 _S3_KEYS: Final = ("access_key", "secret_key")
 
@@ -29,7 +30,7 @@ def refuse_new(stack: StackPlan) -> Iterator[Message]:
         if not stack.run.may_update(plan.cluster.name):
             continue
         for name, value in _find_unfilled(plan.cluster).items():
-            is_in_use = value in recorded or _may_be_unrecorded(plan, name)
+            is_in_use = value in recorded or _may_be_unrecorded(stack, plan, name)
             text = Coded(
                 "secret-unfilled",
                 "{name} is a reference or a placeholder that nothing fills in, so its text {be} the"
@@ -41,6 +42,11 @@ def refuse_new(stack: StackPlan) -> Iterator[Message]:
             yield Message.refusal(
                 plan.place, text, by_hand(Action.OTHER, fix), only_warns=is_in_use
             )
+
+
+def refuse_after_search(stack: StackPlan) -> Iterator[Message]:
+    """Refuse again once a restore's backup is found, which may have another passphrase."""
+    return (each for each in refuse_new(stack) if each.is_refusal)
 
 
 def declared_passwords(cluster: Cluster) -> dict[str, str | None]:
@@ -68,7 +74,7 @@ def _find_unfilled(cluster: Cluster) -> dict[str, str]:
     if (login := settings.proxy_login) and any(map(is_unfilled, (login, *login.split(":", 1)))):
         unfilled[_PROXY_LOGIN] = login
     if backup and backup.key and backup.has_unfilled_passphrase:
-        unfilled["etcd_backup.passphrase"] = backup.key.recipient
+        unfilled[_PASSPHRASE] = backup.key.recipient
     return unfilled
 
 
@@ -88,9 +94,11 @@ def _recorded_values(previous: StackRecord) -> Iterator[str | None]:
             yield from map(target.get, _S3_KEYS)
 
 
-def _may_be_unrecorded(plan: ClusterPlan, name: str) -> bool:
+def _may_be_unrecorded(stack: StackPlan, plan: ClusterPlan, name: str) -> bool:
     """Return whether a secret that the state lacks may be in use all the same."""
     previous = plan.previous
+    if name == _PASSPHRASE:
+        return _may_decrypt_source(stack, plan)
     if plan.restore or plan.unfinished_destroy:
         # The backup may be older than the state, and a destroy deletes the records of secrets.
         return True
@@ -99,6 +107,17 @@ def _may_be_unrecorded(plan: ClusterPlan, name: str) -> bool:
         return bool(plan.adopting) or previous.is_migrating
     # The state has the proxy's login only if a step needs it.
     return name == _PROXY_LOGIN and bool(previous.proxy) and previous.proxy_login is None
+
+
+def _may_decrypt_source(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether a pending restore may need the backups' passphrase.
+
+    Once its backup is found, the restore has only the keys that decrypt it.
+    """
+    backup, snapshot = plan.cluster.settings.backup, stack.observed.snapshots.get(plan.cluster.name)
+    if not (plan.restore and backup) or (snapshot and not snapshot.is_encrypted):
+        return False
+    return backup.key in plan.restore.wanted.keys
 
 
 def _key_passphrases(login: Login) -> Iterator[str]:

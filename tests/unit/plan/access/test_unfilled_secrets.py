@@ -11,7 +11,7 @@ from etcd_component.inventory.values import age_keys
 from etcd_component.model import User
 from etcd_component.plan.checks import CheckStage, run_stages
 from tests.unit.helpers.codes import Code
-from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.model.models import setting, with_instance
 from tests.unit.helpers.plan.checking import in_run, refused
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster, record
@@ -91,6 +91,21 @@ def test_a_stack_file_with_such_secrets_restores_its_backups_without_a_state():
     restoring = model(PLACES["etcd_backup.passphrase"] | PLACES["etcd_root_password"] | restore)
     assert verdicts(stack_plan_of(NEW, restoring)) == ["warned", "warned"]
     assert restoring.settings.restore.keys == (age_keys.derive(REFERENCE),)
+
+
+def test_a_restore_brings_only_the_passphrase_that_its_backup_has():
+    def restoring(source):
+        restore = {"etcd_restore": {"from": source, "number": 1}}
+        return model(PLACES["etcd_backup.passphrase"] | restore)
+
+    def after_search(*keys):
+        found = restoring("latest")
+        located = replace(found.settings.restore, keys=keys, seed="etcd-1")
+        plan = stack_plan_of(NEW, setting(restore=located)(found))
+        return [each.code for each in run_stages(plan, CheckStage.OBSERVED).refusals]
+
+    assert verdicts(stack_plan_of(created(model({})), restoring("etcd-1"))) == ["refused"]
+    assert (after_search(), after_search(age_keys.derive(REFERENCE))) == (["secret-unfilled"], [])
 
 
 def test_an_adoption_may_log_in_with_one_but_sets_none():
