@@ -91,6 +91,9 @@ def list_nodes(stack: StackPlan) -> Iterator[Recipient]:
             ):
                 has_had = has_begun or member.is_moving or stack.previous.has_sent_secrets_to(node)
                 yield Recipient(member.name, node, not has_had, bool(plan.adopting or plan.restore))
+        for each in plan.leaving:
+            if each.node and not each.is_retained and stack.run.may_update(each.name):
+                yield Recipient(each.name, each.node, is_first=False)
     monitor = stack.configuration.monitor
     if monitor and not monitor.lost and stack.run.may_update(resource_names.MONITOR):
         has_had = bool(monitor.former_address) or stack.previous.has_sent_secrets_to(monitor.node)

@@ -67,6 +67,11 @@ def with_server(size=3, address=OTHER):
     return cluster(size, clients=(replace(MAIN, delivery=Delivery((node(address),))),))
 
 
+def test_a_member_that_leaves_gets_no_secret_either(site):
+    plan = stack_plan_of(parse(export(recorded(cluster(3)), revealed=True)), cluster(2))
+    assert [*site.review(plan, "10.10.10.12").refusals] == [REFUSED]
+
+
 def edit_first(model, **fields):
     first, *others = model.instances
     return replace(model, instances=(replace(first, **fields), *others))
