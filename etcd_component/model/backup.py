@@ -64,6 +64,8 @@ class Backup:
     """The destinations of the backups, sorted by name."""
     allows_plain: bool = False
     """Whether `passphrase: false` lets backups leave the nodes unencrypted."""
+    local_only: tuple[str, ...] = ()
+    """The directories of targets that a node refuses if they are on a network share."""
     has_unfilled_passphrase: bool = False
     """Whether `key` was derived from the text of an unfilled reference, such as `${NAME}`."""
 

@@ -53,6 +53,7 @@ def settings(
         "root_password_generation": cluster.settings.root_password_generation,
         "login": {"name": USER, "password": password},
         "targets": store_arguments(backup, cluster.settings),
+        **({"local_only": backup.local_only} if backup.local_only else {}),
     }
     return json.dumps(document)
 

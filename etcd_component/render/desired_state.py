@@ -14,8 +14,8 @@ from etcd_component.shared.protocol.result import digest
 
 SCHEMA = 1
 """Version of all documents in the state; increase it when a name or a meaning changes."""
-_OF_PASSPHRASE = frozenset({"key", "allows_plain", "has_unfilled_passphrase"})
-"""The fields of `Backup` that are not stored. Their only effect on nodes is in `recipients`."""
+_OF_PASSPHRASE = frozenset({"key", "allows_plain", "local_only", "has_unfilled_passphrase"})
+"""The fields of `Backup` that are not stored. They concern only the encryption."""
 
 
 def cluster_document(cluster: Cluster) -> dict[str, Any]:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.backup import encryption, trial
+from etcd_component.agent.backup import encryption, plain_shares, trial
 from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.instance import Instance
@@ -34,6 +34,7 @@ def install(run: Run[RemovableOptions]) -> None:
     paths, instance = run.paths, Instance.load(run.paths)
     with refusing(ValueError, "the settings on standard input cannot be used"):
         settings = BackupSettings.parse(run.stdin)
+    plain_shares.require_local(paths, settings)
     if settings.recipients:
         encryption.ensure_installed()
     service, question = _render_service(instance, settings), f"{instance.name} should take a backup"

@@ -13,7 +13,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text, join
-from etcd_component.agent.backup import encryption, verify
+from etcd_component.agent.backup import encryption, plain_shares, verify
 from etcd_component.agent.backup import run as backup
 from etcd_component.agent.etcd.client import EtcdClient
 from etcd_component.agent.etcd.session import Credentials, Session
@@ -81,6 +81,7 @@ def _back_up(
     time.sleep(1 - time.time() % 1)
     save = partial(_save, instance, session, serving)
     try:
+        plain_shares.require_local(instance.paths, settings)
         if settings.recipients:
             encryption.ensure_installed()
         is_stored, errors = backup.BackupJob(run, instance, settings, save).execute()

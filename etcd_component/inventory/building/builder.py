@@ -15,6 +15,7 @@ from etcd_component.inventory.building import (
     backup,
     default_version,
     defrag,
+    local_targets,
     options,
     promoted,
 )
@@ -177,7 +178,7 @@ def _build_settings(
         defrag.read(values, vars_["etcd_defrag"].location, diagnostics)
     if "archive_file" in values:
         values["archive_file"] = str(context.resolve(values["archive_file"]))
-    settings = Settings(**values)
+    settings = local_targets.mark(Settings(**values), context.previous.cluster(name))
     # The members of a cluster that the stack takes over keep their binaries, so discard the error
     # about a missing checksum. `plan` refuses to add a member while the checksum is missing.
     is_adopted = default_version.is_adopted(name, settings, context)

@@ -4,9 +4,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.encryption import advise_on_encryption
 from etcd_component.advice.message import Message
-from etcd_component.advice.remedy import Edit, EditKind, Remedy
-from etcd_component.advice.text import Text, either
 from etcd_component.plan import recovery
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.state.records.cluster import ClusterRecord
@@ -47,14 +46,5 @@ def _problem(plan: ClusterPlan, targets: tuple[str, ...], *, is_warning: bool) -
         go="go" if is_warning else "would go",
         targets=join_words(targets),
     )
-    remedy = Remedy(
-        "{when}set {passphrase} as a secret, and keep a copy outside the state. To keep them"
-        " unencrypted, {opt_out}",
-        when="before this cluster's next change, " if is_warning else "",
-        passphrase=Edit("etcd_backup.passphrase", EditKind.SET),
-        opt_out=either(
-            Text("add `passphrase: false` to {etcd_backup}"),
-            'pass False or "false" as that argument',
-        ),
-    )
+    remedy = advise_on_encryption("before this cluster's next change, " if is_warning else "")
     return Message.refusal(plan.place, text, remedy, only_warns=is_warning)

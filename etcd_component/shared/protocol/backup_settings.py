@@ -13,7 +13,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, refusing
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
 
     from etcd_component.shared.machine.paths import Paths
 
@@ -44,6 +44,8 @@ class BackupSettings:
     """`name` and `password` of a user who may take snapshots."""
     targets: Mapping[str, Mapping[str, Any]] = field(repr=False)
     """The places that backups go to, by name, each as the arguments of its `open_store`."""
+    local_only: Sequence[str] = ()
+    """The directories of targets that must not be on a network share."""
 
     @property
     def directories(self) -> dict[str, str]:

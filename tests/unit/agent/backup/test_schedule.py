@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.backup import trial
+from etcd_component.agent.backup import plain_shares, trial
 from etcd_component.agent.backup.directory_store import DirectoryStore
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.member.units import services
@@ -69,6 +69,16 @@ def settings_for(directory: Path) -> str:
     target = BackupTarget("mounted", "directory", {"directory": str(directory)})
     model = cluster(3)
     return settings(model, Backup(targets=(target,)), model.instances[0], "owner", "secret")
+
+
+def test_a_share_that_must_be_local_gets_no_timer(machine, tmp_path, monkeypatch):
+    machine.configure()
+    monkeypatch.setattr(plain_shares, "_is_on_share", lambda _: True)
+    marked = json.loads(settings_for(tmp_path / "share")) | {"local_only": [f"{tmp_path}/share"]}
+    with pytest.raises(Refusal, match="is on a network share"):
+        configure(json.dumps(marked))
+    assert not machine.paths.backup_settings.exists()
+    assert not (tmp_path / "share").exists()
 
 
 def test_backup_timer_is_installed_and_removed(machine: Machine, tmp_path: Path) -> None:

@@ -7,7 +7,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.backup import encryption
+from etcd_component.agent.backup import encryption, plain_shares
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.restore import former_cluster, last_backup
 from etcd_component.agent.runtime import markers
@@ -63,6 +63,13 @@ def test_without_a_quorum_each_member_stores_its_file(member, back_up, seed):
     member.serves = False
     assert [manifest.member for manifest in back_up(seed)] == ["etcd-1"]
     assert databases.snapshot() in member.stores["one"].contents.values()
+
+
+def test_no_backup_goes_to_a_share_that_must_be_local(member, back_up, monkeypatch):
+    monkeypatch.setattr(plain_shares, "require_local", lambda *_: refuse("it is on a share"))
+    with pytest.raises(Refusal, match="it is on a share"):
+        back_up()
+    assert not member.stores["one"].contents
 
 
 def test_a_cluster_that_serves_is_not_replaced_without_a_backup(member, back_up, capsys):
