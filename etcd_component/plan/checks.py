@@ -266,6 +266,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
     CheckStage.DELETIONS: [
         retain_option.warn_if_still_in_effect,
         deletions.refuse_outdated_logins,
+        sudo_logs.refuse_deletions,
         deletions.warn_of_former_launchers,
         deletions.refuse_losing_sound_data,
     ],

@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 
 from etcd_component.model import Login
 from etcd_component.observe.connections import logins
+from etcd_component.plan.members import deletions
 from etcd_component.plan.observations import OutdatedLogin
 from etcd_component.plan.types import StackPlan
 from etcd_component.shared.io.parallel import for_each
@@ -13,15 +14,9 @@ from etcd_component.ssh.sudo import sudo_password
 def find_for_deletions(plan: StackPlan) -> list[OutdatedLogin]:
     """Return the outdated logins among the Commands that Pulumi is about to delete.
 
-    These are the Commands in the state that the program has not registered again. A machine that is
-    off does not count: it may be back when Pulumi connects.
+    A machine that is off does not count: it may be back when Pulumi connects.
     """
-    own = {each.name for each in plan.configuration.clusters}
-    deleted = [
-        each
-        for each in plan.previous.deletions
-        if each.name not in plan.run.commands and (plan.run.whole_stack or each.cluster in own)
-    ]
+    deleted = deletions.find_pending(plan)
     needed = {
         login: [each.name for each in deleted if each.login == login]
         for login in sudo_password.distinct_logins(each.login for each in deleted)

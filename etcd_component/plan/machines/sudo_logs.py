@@ -6,7 +6,7 @@ A server that only runs a client of etcd gets no secrets then, and holds up no r
 
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from etcd_component.advice.codes import Coded
@@ -15,9 +15,15 @@ from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, parameter
 from etcd_component.model import Node, resource_names
 from etcd_component.plan import recovery
+from etcd_component.plan.members import deletions
 from etcd_component.plan.types import StackPlan
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.sudo.sudo_listing import Account, Recording, account_of
+
+_AS_ROOT = Text(
+    "; or log in as root, with {setting}, or with {ansible_user} where that is set",
+    setting=parameter("etcd:sshUser", "root"),
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +40,9 @@ class Recipient:
 
     The inspection for either sends secrets even in a preview.
     """
+
+    is_recorded: bool = False
+    """Whether its login is that in the state, which no edit changes."""
 
     @property
     def account(self) -> Account:
@@ -57,6 +66,12 @@ def refuse_before_inspection(stack: StackPlan) -> Iterator[Message]:
     return _report(stack, inspected, lambda _: True)
 
 
+def refuse_deletions(stack: StackPlan) -> Iterator[Message]:
+    """Refuse the deletions whose login has such a sudo. Many of them send root's password."""
+    for each in _report(stack, list_deletions(stack), lambda _: True):
+        yield replace(each, is_refusal=not deletions.only_warns(stack))
+
+
 def _report(
     stack: StackPlan, recipients: Iterable[Recipient], refuses: Callable[[Recipient], bool]
 ) -> Iterator[Message]:
@@ -71,9 +86,10 @@ def _report(
             MachineFailure(title, each.node.login.host, recording.problem + recording.fix)
             for title, (each, recording) in machines.items()
         ):
-            _, recording = machines[shared.names[0]]
+            recipient, recording = machines[shared.names[0]]
             fix = by_hand(Action.OTHER, recording.fix + shared.likewise)
             if is_refused:
+                fix += "" if recipient.is_recorded else _AS_ROOT
                 yield _refusal(shared.place, recording, fix, is_first=is_first)
             else:
                 yield _skip(shared.place, recording, fix)
@@ -91,13 +107,16 @@ def list_nodes(stack: StackPlan) -> Iterator[Recipient]:
             ):
                 has_had = has_begun or member.is_moving or stack.previous.has_sent_secrets_to(node)
                 yield Recipient(member.name, node, not has_had, bool(plan.adopting or plan.restore))
-        for each in plan.leaving:
-            if each.node and not each.is_retained and stack.run.may_update(each.name):
-                yield Recipient(each.name, each.node, is_first=False)
     monitor = stack.configuration.monitor
     if monitor and not monitor.lost and stack.run.may_update(resource_names.MONITOR):
         has_had = bool(monitor.former_address) or stack.previous.has_sent_secrets_to(monitor.node)
         yield Recipient(resource_names.MONITOR, monitor.node, not has_had)
+
+
+def list_deletions(stack: StackPlan) -> Iterator[Recipient]:
+    """Yield the machines on which Pulumi is about to delete, each with its login in the state."""
+    for login in dict.fromkeys(each.login for each in deletions.find_pending(stack)):
+        yield Recipient("a deletion", Node(login.host, login), is_first=False, is_recorded=True)
 
 
 def list_new_servers(stack: StackPlan) -> Iterator[Recipient]:
@@ -121,7 +140,6 @@ def _refuses(stack: StackPlan, recipient: Recipient) -> bool:
 
 def _refusal(place: str, recording: Recording, fix: Remedy, *, is_first: bool) -> Message:
     text = Coded("secrets-recorded", "{problem}", problem=recording.problem)
-    fix += Text("; or log in as root, with {setting}", setting=parameter("etcd:sshUser", "root"))
     return Message.refusal(place, text, fix if is_first else fix + recording.AFTERMATH)
 
 

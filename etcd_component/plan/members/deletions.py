@@ -17,7 +17,18 @@ from etcd_component.plan.observations import OutdatedLogin
 from etcd_component.plan.types import StackPlan
 from etcd_component.ssh.diagnosis.failures import RELOGIN, kind_of
 from etcd_component.ssh.sudo import sudoers
+from etcd_component.state.records.stack import Deletion
 from etcd_component.text.words import join_words
+
+
+def find_pending(plan: StackPlan) -> list[Deletion]:
+    """Return the Commands in the state that the program has not registered again."""
+    own = {each.name for each in plan.configuration.clusters}
+    return [
+        each
+        for each in plan.previous.deletions
+        if each.name not in plan.run.commands and (plan.run.whole_stack or each.cluster in own)
+    ]
 
 
 def refuse_losing_sound_data(stack: StackPlan) -> Iterator[Message]:
@@ -39,14 +50,14 @@ def refuse_losing_sound_data(stack: StackPlan) -> Iterator[Message]:
                     Action.UNDO_EDIT,
                     Text("undo the removal, and follow {etcd-cluster:status} first"),
                 ),
-                only_warns=_only_warns(stack),
+                only_warns=only_warns(stack),
             )
 
 
 def refuse_outdated_logins(plan: StackPlan) -> Iterator[Message]:
     """Refuse deletions that would fail, because they use the SSH login in the state."""
     if outdated := plan.observed.outdated_logins:
-        yield replace(_logins_problem(outdated), is_refusal=not _only_warns(plan))
+        yield replace(_logins_problem(outdated), is_refusal=not only_warns(plan))
 
 
 def warn_of_former_launchers(plan: StackPlan) -> Iterator[Message]:
@@ -73,7 +84,7 @@ def refuse_leaving_without_login(plan: StackPlan) -> Iterator[Message]:
         yield _logins_problem(outdated)
 
 
-def _only_warns(plan: StackPlan) -> bool:
+def only_warns(plan: StackPlan) -> bool:
     """Return whether to warn instead of refusing.
 
     In an update, the refusal comes after the other steps and stops only the deletions. A failed

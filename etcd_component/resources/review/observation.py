@@ -20,6 +20,7 @@ from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.observe.restore.restore_source import FoundBackup, locate
 from etcd_component.plan.build import replan
 from etcd_component.plan.delivery.reachability import find_guarded_removal
+from etcd_component.plan.machines import sudo_logs
 from etcd_component.plan.monitor.build import plan_monitor
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import dependent_units
@@ -172,7 +173,9 @@ def prepare_removal_check(stack: StackPlan, plan: ClusterPlan) -> GuardedRemoval
 
 def inspect_deletions(plan: StackPlan) -> StackPlan:
     """Try the logins of Pulumi's deletions, and inspect the data of each cluster that shrinks."""
-    seen = replace(plan.observed, outdated_logins=outdated_logins.find_for_deletions(plan))
+    if not (outdated := outdated_logins.find_for_deletions(plan)):
+        plan = sudo_settings.ask(plan, sudo_logs.list_deletions(plan))
+    seen = replace(plan.observed, outdated_logins=outdated)
     return last_sound_data.observe(replace(plan, observed=seen))
 
 

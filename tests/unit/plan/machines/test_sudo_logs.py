@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.model import Delivery, Monitor, Restore
+from etcd_component.model import Delivery, Monitor, Restore, User
 from etcd_component.model.resource_types import SERVERS
-from etcd_component.observe.connections import sudo_settings
+from etcd_component.observe.connections import logins, sudo_settings
 from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.observations import PatroniView, UploadTrial
 from etcd_component.remote_agent import sudo_probe
@@ -67,9 +67,29 @@ def with_server(size=3, address=OTHER):
     return cluster(size, clients=(replace(MAIN, delivery=Delivery((node(address),))),))
 
 
-def test_a_member_that_leaves_gets_no_secret_either(site):
-    plan = stack_plan_of(parse(export(recorded(cluster(3)), revealed=True)), cluster(2))
-    assert [*site.review(plan, "10.10.10.12").refusals] == [REFUSED]
+@pytest.mark.parametrize(
+    "left",
+    [
+        pytest.param([cluster(2)], id="a member"),
+        pytest.param([cluster(3)], id="a user"),
+        pytest.param([], id="the cluster"),
+    ],
+)
+def test_a_deletion_is_refused_for_the_sudo_of_its_recorded_login(site, monkeypatch, left):
+    monkeypatch.setattr(logins, "explain_outdated", lambda *_: "")
+    monkeypatch.setattr(observation.last_sound_data, "observe", lambda plan: plan)
+    before = parse(export(recorded(cluster(3, users=(User("a", ()),))), revealed=True))
+    as_root = [as_logged_in(each, user="root", sudo=False) for each in left]
+    commands = frozenset(name for _, name in recorded(*left).resources) if left else frozenset()
+    plan = in_run(stack_plan_of(before, *as_root), commands=commands, whole_stack=True)
+
+    def refusals():
+        return [*run_stages(observation.inspect_deletions(plan), CheckStage.DELETIONS).refusals]
+
+    assert refusals() == []
+    site.settings = dict.fromkeys((FIRST, SECOND, "10.10.10.12"), "log_input")
+    assert (found := refusals()) == [REFUSED]
+    assert "log in as root" not in str(*found)
 
 
 def edit_first(model, **fields):
@@ -99,7 +119,7 @@ def test_the_words_for_new_machines_that_record(site):
         f"etcd-1 ({FIRST}), etcd-2 ({SECOND}): sudo records the input of admin, and would write"
         f" passwords and keys to its log; as root on {FIRST}, run `visudo` and add the line"
         f" `Defaults:admin !log_input, !log_output` at the very end (likewise on {SECOND})"
-        "; or log in as root, with etcd:sshUser: root"
+        "; or log in as root, with etcd:sshUser: root, or with ansible_user where that is set"
     )
 
 
