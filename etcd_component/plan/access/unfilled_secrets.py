@@ -99,14 +99,24 @@ def _may_be_unrecorded(stack: StackPlan, plan: ClusterPlan, name: str) -> bool:
     previous = plan.previous
     if name == _PASSPHRASE:
         return _may_decrypt_source(stack, plan)
-    if plan.restore or plan.unfinished_destroy:
-        # The backup may be older than the state, and a destroy deletes the records of secrets.
-        return True
+    brings_data = bool(plan.restore and not plan.restore.wanted.survivor)
     if name == _ROOT_PASSWORD:
         # An adoption logs in with it, and a state from release 0.1 has no record of it yet.
-        return bool(plan.adopting) or previous.is_migrating
+        may_lack = (brings_data or plan.unfinished_destroy) and not previous.access.root_passwords
+        return bool(may_lack or plan.adopting or previous.is_migrating)
+    # A backup may be older than the state, and a destroy deletes the records of secrets.
+    if brings_data or (plan.unfinished_destroy and name not in _passwords_of_new_users(plan)):
+        return True
     # The state has the proxy's login only if a step needs it.
     return name == _PROXY_LOGIN and bool(previous.proxy) and previous.proxy_login is None
+
+
+def _passwords_of_new_users(plan: ClusterPlan) -> set[str]:
+    """Return the parameters with the passwords of the users that no update has declared yet."""
+    new = {each.name for each in plan.cluster.all_users} - {
+        *plan.previous.declared.get("users", ())
+    }
+    return {f"{kind}.{name}.password" for kind in ("etcd_users", "etcd_clients") for name in new}
 
 
 def _may_decrypt_source(stack: StackPlan, plan: ClusterPlan) -> bool:

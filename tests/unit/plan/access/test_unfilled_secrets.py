@@ -8,13 +8,16 @@ import pytest
 
 from etcd_component import EtcdCluster
 from etcd_component.inventory.values import age_keys
-from etcd_component.model import User
+from etcd_component.model import Restore, User
 from etcd_component.plan.checks import CheckStage, run_stages
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.state.decoding.stack import from_export
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.model.models import setting, with_instance
 from tests.unit.helpers.plan.checking import in_run, refused
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster, record
+from tests.unit.helpers.state.half_done import exported
 from tests.unit.helpers.state.states import NEW, created
 from tests.unit.inventory.samples import ADDRESS, PROXY, S3, load
 
@@ -106,6 +109,21 @@ def test_a_restore_brings_only_the_passphrase_that_its_backup_has():
 
     assert verdicts(stack_plan_of(created(model({})), restoring("etcd-1"))) == ["refused"]
     assert (after_search(), after_search(age_keys.derive(REFERENCE))) == (["secret-unfilled"], [])
+
+
+def test_a_recovery_excuses_only_a_secret_whose_record_may_be_missing():
+    kept, new = User("kept", (), "${KEPT}"), User("new", (), "${NEW}")
+    state = from_export(exported(cluster(users=(User("kept", ()),))))
+    destroyed = replace(state.cluster("etcd"), under_way=frozenset({Operation.DESTROY}))
+    half_destroyed = replace(state, clusters={"etcd": destroyed})
+    assert verdicts(stack_plan_of(half_destroyed, cluster(users=(kept,)))) == ["warned"]
+    assert verdicts(stack_plan_of(half_destroyed, cluster(users=(new,)))) == ["refused"]
+    survivor, backup = Restore(1, survivor="etcd-1"), Restore(1, backup="latest")
+    assert verdicts(stack_plan_of(state, cluster(users=(new,), restore=survivor))) == ["refused"]
+    assert verdicts(stack_plan_of(state, cluster(users=(new,), restore=backup))) == ["warned"]
+    assert verdicts(stack_plan_of(state, cluster(root_password="${A}", restore=backup))) == [
+        "refused"
+    ]
 
 
 def test_an_adoption_may_log_in_with_one_but_sets_none():
