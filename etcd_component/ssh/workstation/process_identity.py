@@ -11,6 +11,8 @@ from pathlib import Path
 
 from etcd_component.debug_log.errors import ignoring, log_ignored
 
+_BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
+
 
 class Liveness(Enum):
     """What can be proven about a process from here."""
@@ -54,7 +56,10 @@ def this_system() -> System:
         cards = Path("/sys/class/net").glob("*/device")  # Virtual interfaces have no device.
         hardware = "".join(sorted(_read(each.with_name("address")) for each in cards))
         namespace = _read_link("/proc/self/ns/pid") + _read_link("/proc/self/ns/time")
-        boot = _read("/proc/sys/kernel/random/boot_id") if namespace else ""
+        boot = _read(_BOOT_ID) if namespace else ""
+        if _has_own_boot_id():
+            # Its twin has another boot ID too, so count each start as another machine.
+            machine += boot
     return System(_digest(f"{socket.gethostname()} {machine}"), _digest(hardware), boot, namespace)
 
 
@@ -76,6 +81,13 @@ def check(process: ProcessIdentity, *, shares_local_disk: bool = False) -> Liven
         has_same_hardware = bool(now.hardware) and then.hardware == now.hardware
         return Liveness.ENDED if shares_local_disk or has_same_hardware else Liveness.UNKNOWN
     return _check_pid(process) if then.namespace == now.namespace else Liveness.UNKNOWN
+
+
+def _has_own_boot_id() -> bool:
+    """Return whether this is a container with a file mounted over the boot ID, as under LXC."""
+    with ignoring(OSError):
+        return _BOOT_ID.stat().st_dev != _BOOT_ID.parent.stat().st_dev
+    return False
 
 
 def _check_pid(process: ProcessIdentity) -> Liveness:

@@ -120,6 +120,18 @@ def test_a_started_engine_accounts_only_for_a_lock_of_its_first_minute(
     assert stack.keeps_lock() is stays
 
 
+@needs_proc
+@pytest.mark.parametrize(("is_mounted", "liveness"), [(False, "ENDED"), (True, "UNKNOWN")])
+def test_the_own_boot_id_of_a_container_proves_no_reboot(monkeypatch, is_mounted, liveness):
+    read, boots = process_identity._read, iter(("first", "second"))
+    monkeypatch.setattr(process_identity, "_has_own_boot_id", lambda: is_mounted)
+    monkeypatch.setattr(
+        process_identity, "_read", lambda e: next(boots) if "boot_id" in str(e) else read(e)
+    )
+    twin = process_identity.identify(os.getpid())
+    assert process_identity.check(twin, shares_local_disk=True).name == liveness
+
+
 def test_an_engine_that_was_refused_the_lock_leaves_no_record(stack):
     watch = locks.EngineWatch(stack.files)
     with subprocess.Popen(["false"]) as engine, watch.watching(engine):
