@@ -358,8 +358,7 @@ def find_unreachable(
     replaced by working ones.
 
     Raises ReportedError if sudo rejects the given password, or if all logins fail and one of them
-    needs a sudo password that was not given. Otherwise a machine whose sudo asks for a password
-    counts as unreachable.
+    lacks a sudo password or a key in the agent. Otherwise such a machine counts as unreachable.
     """
     pairs = [(each.owner, each.login) for each in uninstalls]
     tried = sudo_password.distinct_logins(login for _, login in pairs)
@@ -368,10 +367,16 @@ def find_unreachable(
         raise ReportedError(reason + ". No changes were made")
     if failed := [login for login in tried if reasons[login]]:
         reasons |= dict.fromkeys(mend(failed), "")
-    # If the user only forgot -K, skipping all machines would delete the state and leave all members
-    # running.
+    # If the user only forgot -K or `ssh-add`, skipping all machines would delete the state and
+    # leave all members running.
     if all(reasons.values()) and (asks := [*filter(sudoers.lacks_password, reasons.values())]):
         raise ReportedError(asks[0] + ". No changes were made")
+    denied = (e for e in tried if e.agent and failures.kind_of(reasons[e]) is Kind.DENIED)
+    if all(reasons.values()) and any(denied):
+        raise ReportedError(
+            "no machine accepts a key of your SSH agent, so no changes were made. Fix: add the key"
+            " with `ssh-add`, or name another one with `etcd-cluster relogin --ssh-key FILE`"
+        )
     return {name: (login.host, reasons[login]) for name, login in pairs if reasons[login]}
 
 

@@ -21,6 +21,7 @@ from etcd_component.resources.components.cluster import by_cluster
 from etcd_component.shared.patroni.parser import parse_scopes
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.facts import Facts
+from etcd_component.ssh.diagnosis import failures
 from etcd_component.state import last_update
 from etcd_component.state.clusters import clusters, exports
 from etcd_component.state.decoding.stack import from_export
@@ -301,6 +302,19 @@ def test_destroy_takes_the_acceptance_from_the_inventory_and_else_from_the_state
     monkeypatch.setattr(Stack, "configuration", configuration)
     assert run("destroy", "prod", "--yes", "--all", state=state)[0] == bool(ending)
     assert " ".join(capsys.readouterr().err.split()).endswith(ending)
+
+
+def test_destroy_skips_no_machines_that_all_deny_the_keys_of_the_agent(capsys, monkeypatch):
+    state = state_of(recorded(as_logged_in(cluster(3), private_key=None, agent=True)))
+    denied = failures.failure("no key is accepted", kind=failures.Kind.DENIED)
+    monkeypatch.setenv("SSH_AUTH_SOCK", "/no/such/agent")
+    monkeypatch.setattr(logins, "problem", lambda _: denied)
+    monkeypatch.setattr(destroy.relogin, "replace_failed", lambda *_: set())
+    monkeypatch.setattr(destroy.patroni, "read_before_deletion", lambda _: UNUSED)
+    monkeypatch.setattr(destroy, "_destroy", lambda *_: 0)
+    monkeypatch.setattr(destroy, "_say_what_is_left", lambda *_: None)
+    assert run("destroy", "prod", "--yes", "--skip-unreachable", state=state) == (1, [])
+    assert "`ssh-add`" in capsys.readouterr().err
 
 
 def test_destroy_refuses_a_protected_cluster_and_reads_the_uninstalls_of_0_2(capsys):
