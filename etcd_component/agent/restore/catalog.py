@@ -58,7 +58,12 @@ def _list_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
         if wanted not in {LATEST, str(name)}:
             continue
         entry = Entry(
-            str(name), f"target {target}", name.revision, name.taken, is_empty=name.revision <= 1
+            str(name),
+            f"target {target}",
+            name.revision,
+            name.taken,
+            is_empty=name.revision <= 1,
+            target=target.name,
         )
         # Backups that are dated in the future get their own `_DESCRIBED` limit. `latest` skips
         # them, so they must not use up the limit before the backup that `latest` selects is

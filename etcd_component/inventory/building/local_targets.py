@@ -16,8 +16,8 @@ def mark(settings: Settings, previous: ClusterRecord) -> Settings:
     backup, restore = settings.backup, settings.restore
     if backup is None or backup.is_encrypted or backup.allows_plain:
         return settings
-    if restore and restore.backup and restore.number > previous.restored:
-        return settings  # Any of the directories may have the backup that is restored.
+    if restore and restore.backup and previous.restoring == restore.number:
+        return settings  # Only a restore's first attempt finds out which directory has its backup.
     declared = {each.options["directory"] for each in backup.targets if each.kind == "directory"}
     local_only = tuple(sorted(declared - {DIRECTORY} - _admitted_directories(previous)))
     return replace(settings, backup=replace(backup, local_only=local_only))

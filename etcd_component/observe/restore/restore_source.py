@@ -14,7 +14,7 @@ from pathlib import Path
 
 from etcd_component.advice.text import Text, join
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.model import Cluster, Instance, Restore
+from etcd_component.model import Backup, Cluster, Instance, Restore
 from etcd_component.model.errors import InvalidInventory, InvalidValue
 from etcd_component.plan.restore import latest_backup
 from etcd_component.plan.types import ClusterPlan
@@ -112,7 +112,15 @@ def locate(plan: ClusterPlan, directory: Path) -> tuple[Cluster, FoundBackup] | 
         # that it does not need.
         keys=tuple(key for key in wanted.keys if key.recipient in chosen.entry.recipients),
     )
-    return replace(cluster, settings=replace(cluster.settings, restore=located)), chosen
+    backup = cluster.settings.backup and _admit_source(cluster.settings.backup, chosen.entry)
+    settings = replace(cluster.settings, restore=located, backup=backup)
+    return replace(cluster, settings=settings), chosen
+
+
+def _admit_source(backup: Backup, source: Entry) -> Backup:
+    """Return the settings in which the directory that is restored from may be a network share."""
+    own = {each.options.get("directory") for each in backup.targets if each.name == source.target}
+    return replace(backup, local_only=tuple(each for each in backup.local_only if each not in own))
 
 
 def _ask(cluster: Cluster, wanted: Restore, voter: Instance, directory: Path) -> _Answer:

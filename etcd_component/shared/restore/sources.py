@@ -45,3 +45,5 @@ class Entry:
     """Public keys of age that it is encrypted for."""
     cluster_id: str = ""
     """The cluster ID, for kept data."""
+    target: str = ""
+    """The name of the target, for a backup."""

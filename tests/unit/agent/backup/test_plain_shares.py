@@ -6,10 +6,12 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent.backup import plain_shares
+from etcd_component.agent.backup.directory_store import DirectoryStore
 from etcd_component.agent.system import host
 from etcd_component.inventory.values import age_keys
 from etcd_component.model.backup import DIRECTORY
 from etcd_component.render.backup import settings
+from etcd_component.shared.backups.backup_names import BackupName, stack_of
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 from tests.unit.agent.fake_machine import machine
@@ -61,11 +63,22 @@ def test_only_a_share_is_refused(is_refused, kind, expected):
     assert is_refused(model(), kind) == expected
 
 
-@pytest.mark.parametrize(
-    "way", [{"passphrase": "a long passphrase"}, {"passphrase": False}, {"others": RESTORE}]
-)
-def test_encryption_the_choice_and_a_restore_from_there_pass(is_refused, way):
+@pytest.mark.parametrize("way", [{"passphrase": "a long passphrase"}, {"passphrase": False}])
+def test_encryption_and_the_choice_pass(is_refused, way):
     assert not is_refused(model(**way))
+
+
+def test_a_restore_does_not_admit_a_share_by_itself(is_refused):
+    assert is_refused(model(others=RESTORE))
+
+
+@pytest.mark.parametrize(("owner", "expected"), [("owner", False), ("another", True)])
+def test_a_new_member_may_use_a_share_that_has_backups_of_its_stack(
+    is_refused, monkeypatch, owner, expected
+):
+    name = BackupName(0, 5, "etcd", stack_of(owner))
+    monkeypatch.setattr(DirectoryStore, "files", lambda _: {f"{name}.db": 1})
+    assert is_refused(model()) == expected
 
 
 def test_the_default_directory_is_never_refused(is_refused):

@@ -129,7 +129,14 @@ def test_backup_of_another_cluster_can_be_restored_by_name(stores, tmp_path, cap
 def test_preview_describes_the_backup_to_restore(stores, capsys):
     add(stores["far"], NOW, encrypted=True, recipients=("age1own",))
     expected = Entry(
-        NAME, "target far (a bucket)", 7, NOW, size=9, version="3.6.14", recipients=["age1own"]
+        NAME,
+        "target far (a bucket)",
+        7,
+        NOW,
+        size=9,
+        version="3.6.14",
+        recipients=["age1own"],
+        target="far",
     )
     assert search(capsys)[0] == [expected]
     stores["far"].contents[f"{NAME}.tested.json"] = render_verification("etcd-1", 1204).encode()

@@ -222,3 +222,13 @@ def test_a_node_whose_search_fails_is_not_called_lost(find, monkeypatch):
     with pytest.raises(InvalidInventory, match="etcd-1: No space left") as refused:
         find()
     assert "etcd_lost" not in str(refused.value)
+
+
+def test_only_the_directory_with_the_backup_may_be_a_share(monkeypatch, tmp_path):
+    monkeypatch.setattr(client, "prepare", lambda login, directory: directory)
+    answer = {"entries": [asdict(backup(HOUR, target="old"))], "errors": {}, "now": time.time()}
+    answer_calls(monkeypatch, lambda *_, **__: json.dumps(answer))
+    targets = tuple(BackupTarget(e, "directory", {"directory": f"/{e}"}) for e in ("new", "old"))
+    model = cluster(3, restore=LATEST, backup=Backup(targets=targets, local_only=("/new", "/old")))
+    located, _ = locate(plan_of(formed(), model), tmp_path)
+    assert located.settings.backup.local_only == ("/new",)
