@@ -206,6 +206,8 @@ class Site:
             outcome = self._up_once(None)
         if self.on_call and self.on_call.resolve_kept_voter(outcome):
             outcome = self._up_once(None)
+        if self.on_call and self.on_call.resolve_kept_access(outcome):
+            outcome = self._up_once(None)
         if self.on_call and self.on_call.excuses_failure(outcome):
             outcome = self._up_once(None)
         return outcome

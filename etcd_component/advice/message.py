@@ -18,7 +18,7 @@ MEMBER_DOWN = "member-down"
 DELIVERED = "delivered"
 """The code of the summary of a delivery to the clients' servers."""
 FAILS_WHEN_APPLIED = "fails-when-applied"
-"""The code of a summary after which the update fails, although all its changes are made."""
+"""The code of a message after which the update fails, although all its changes are made."""
 
 
 class Rank(IntEnum):

@@ -49,7 +49,7 @@ ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "--diff": ("", "also show the changed lines and resources", {}),
     "--fail-on-clients": (
         "",
-        "also exit with 1 if a client needs attention, or a former login is still valid",
+        "also exit with 1 if a client needs attention, or a former password is still valid",
         {},
     ),
     "--fail-on-postgres": (

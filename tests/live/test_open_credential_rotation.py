@@ -23,9 +23,11 @@ def test_the_former_login_works_until_the_server_is_back(nodes, project, connect
         "ETCDCTL_KEY": f"{tmp_path}/client.key",
     }
 
-    def update(**edit):
+    def update(*, fails=False, **edit):
         stack.edit(**edit)
-        print(stack.up().text.rpartition("Diagnostics:")[2].partition("Outputs:")[0])
+        outcome = stack.up(check=not fails)
+        print(outcome.text.rpartition("Diagnostics:")[2].partition("Outputs:")[0])
+        assert ("access that was to end still works" in outcome.text) is fails
         assert not {"hold", "revoked", "unmanaged"} & {
             key for _, key in read_status(stack).findings
         }
@@ -47,7 +49,7 @@ def test_the_former_login_works_until_the_server_is_back(nodes, project, connect
         config = stack.config
         config["inventory"]["etcd"]["hosts"] = {nodes.address(1): {"etcd_seq": 2}}
         stack.write(config)
-        assert all(update(etcd_clients={"pg-next": client}))
+        assert all(update(fails=True, etcd_clients={"pg-next": client}))
         assert users() == {"pg", "pg+interim-1", "pg-next"}
         backup = back_up(nodes, FIRST + 1)
     finally:

@@ -106,7 +106,9 @@ def test_a_server_that_is_down_keeps_its_login_and_certificate(story):
         )
         stack.edit(**story.changed(password_generation=2, cert_generation=2, revoked=[1]))
         stack.save_plan()
-        output = story.up()
+        failed = stack.up(check=False)
+        output = failed.text
+        assert (failed.status != 0, "access that was to end still works" in output) == (True, True)
         assert "the old password and the old certificate stay valid" in output
         assert f"{address} does not answer" in output
         assert output_login(story) == former

@@ -51,6 +51,8 @@ class Advice:
     """The update fails before a removal, because a Patroni may reach no voter that stays."""
     lost_primary: bool = False
     """The update is applied, but fails because the primary was lost or has changed."""
+    keeps_access: bool = False
+    """The update is applied, but fails because a revocation waits for a server."""
 
     @classmethod
     def read(cls, output: str) -> Self:
@@ -87,6 +89,7 @@ class Advice:
             openings=_read_openings(unguarded),
             keeps_voter=says("not removed, and nothing was deleted"),
             lost_primary=says("has lost or changed its primary during this update"),
+            keeps_access=says("access that was to end still works"),
         )
 
 

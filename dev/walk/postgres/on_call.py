@@ -99,7 +99,7 @@ class OnCall:
     def after_update(self, stack: Stack, outcome: Outcome) -> None:
         """Note what a whole update leaves to do."""
         advice = Advice.read(outcome.text)
-        if outcome.status == 0 or advice.lost_primary:
+        if outcome.status == 0 or advice.lost_primary or advice.keeps_access:
             self._applied = stack.file.read_text()
             self._advice.append(advice)
             self._is_behind, self.database.is_overwritten = advice.update_again, False
@@ -118,6 +118,14 @@ class OnCall:
             return False
         self._say("    the update has kept Patroni's last voter")
         return self._restore_network(advice)
+
+    def resolve_kept_access(self, outcome: Outcome) -> bool:
+        """Bring back the server for which a revocation waits. Return whether one was silent."""
+        if not (outcome.status and Advice.read(outcome.text).keeps_access and self.database.silent):
+            return False
+        self._say("    as advised: bring the silent server back")
+        self.database.reconnect()
+        return True
 
     def reach_nodes(self, stack: Stack, outcome: Outcome) -> Outcome:
         """Follow the review's refusals for Patroni, until the update reaches the nodes.

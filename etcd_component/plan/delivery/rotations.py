@@ -12,6 +12,7 @@ from etcd_component.advice.clients import PATRONI, VIP_MANAGER
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import Client, Cluster, Permission
 from etcd_component.model.rbac import Kind
+from etcd_component.plan.delivery.lasting_access import access_to_end
 from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations, DeliveryPlan
 from etcd_component.plan.pki.revocations import serials_of
 from etcd_component.plan.pki.types import RevocationPlan
@@ -47,7 +48,16 @@ def build_plan(
                 replace(former, hold=hold, successors=successors, passwords=passwords)
             )
     rotations = CredentialRotations(tuple(unfinished), recorded.number + bool(unfinished))
-    return DeliveryPlan(clients, rotations, frozenset(revoked & {*rotations.hold.serials}))
+    users = frozenset(each.name for each in cluster.all_users if each.name in rotations.hold.users)
+    return DeliveryPlan(clients, rotations, frozenset(revoked & {*rotations.hold.serials}), users)
+
+
+def recorded_access_to_end(previous: ClusterRecord) -> dict[str, Hold]:
+    """Return `access_to_end` for each rotation that the last update left open, by client."""
+    recorded, users = previous.pki.revocations, previous.declared.get("users", {})
+    revoked = _serials(previous, recorded.labels).union(*recorded.ended.values())
+    rotations = previous.access.rotations.unfinished
+    return {each.client: access_to_end(each, users, revoked) for each in rotations}
 
 
 def recorded_clients(previous: ClusterRecord) -> dict[str, tuple[Kind, str]]:

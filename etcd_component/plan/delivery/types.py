@@ -50,6 +50,8 @@ class DeliveryPlan:
 
     Any other held serial number comes from an edit that was reverted, and stays valid.
     """
+    users: frozenset[str] = frozenset()
+    """The held users that are still declared. Any other is deleted when its rotation ends."""
 
     @property
     def hold(self) -> Hold:

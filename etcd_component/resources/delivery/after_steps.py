@@ -6,6 +6,9 @@ client's credentials are rotated, the members keep the former ones valid: that i
 A delivery is not a Command. A Command that fails would block every deletion, and a Command that
 hides its failure would never run again. The delivery begins only if all steps have succeeded, so no
 server gets a certificate, a CA or an endpoint that the members lack.
+
+A server that is not ready causes a warning. If access that was to end stays valid, the update also
+fails, but only after its deletions, so that all else is applied.
 """
 
 import asyncio
@@ -19,13 +22,14 @@ from typing import Any, cast
 
 import pulumi
 
-from etcd_component.advice.message import DELIVERED, Message, Rank
+from etcd_component.advice.message import DELIVERED, FAILS_WHEN_APPLIED, Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
-from etcd_component.advice.text import Text, render
+from etcd_component.advice.text import Text, join, render
 from etcd_component.model import Delivery, resource_names, resource_types
+from etcd_component.plan.delivery.lasting_access import access_to_end
 from etcd_component.plan.delivery.reachability import endpoints_of_new_voters
 from etcd_component.plan.delivery.reachability_problems import warn_of_new_voters
-from etcd_component.plan.delivery.types import CredentialRotations
+from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources import sdk
 from etcd_component.resources.delivery import closing_lines
@@ -138,6 +142,7 @@ class Deliveries:
             return await self._carry_out(*prepared)
         if any(ran) or self._plan.hold:
             self._warn_undelivered("this update is limited or incomplete")
+        self._fail_for(self._find_lasting_access(self._plan.rotations), None)
         if not prepared:
             return self._plan.rotations
         procedure = Procedure(*prepared)
@@ -200,9 +205,36 @@ class Deliveries:
         else:
             await asyncio.wrap_future(running)
             self._record_recording_servers(procedure)
+            self._fail_for(self._find_lasting_access(procedure.left), procedure)
         if not is_resolved:
             self._later.append(asyncio.ensure_future(self._catch_up(procedure, servers)))
         return procedure.left
+
+    def _find_lasting_access(self, left: CredentialRotations) -> list[CredentialRotation]:
+        """Return the open rotations for which this update fails.
+
+        One step of a recovery is enough to only warn, because a held login counts as an ordinary
+        change of users in every update. The plugin for other languages only warns too, because it
+        could fail only before the deletions.
+        """
+        patroni, plan = self._context.patroni, self._plan
+        if (patroni and patroni.waits_for_no_server) or pulumi.runtime.get_root_resource() is None:
+            return []
+        return [each for each in left.unfinished if access_to_end(each, plan.users, plan.revoked)]
+
+    def _fail_for(self, lasting: Sequence[CredentialRotation], done: Procedure | None) -> None:
+        """Fail the update after its deletions, unless `lasting` is empty."""
+        context = self._context
+
+        def explain(is_applied: bool) -> Iterator[str]:
+            if is_applied:
+                text = f"Cluster {context.cluster.name}: the steps and deletions have finished."
+                display.show(Message(text, code=FAILS_WHEN_APPLIED, rank=Rank.NOTE))
+                failure = closing_lines.describe_failure(self._plan, lasting, done)
+                yield render(join(": ", [context.plan.place, failure]), context.cluster.terms)
+
+        if lasting:
+            interceptor.update_end().after(After.LASTING_ACCESS, explain)
 
     def _record_recording_servers(self, procedure: Procedure) -> None:
         """Record the servers whose sudo has logged this delivery, so that they get no more secrets.
@@ -271,7 +303,8 @@ class Deliveries:
                 display.show(task)
         with self._warn_on_crash():
             unreached = warn_of_new_voters(self._context.plan, procedure.deployer.probe_failures)
-            warnings = [*closing_lines.warnings(procedure), *unreached]
+            fails = bool(self._find_lasting_access(procedure.left))
+            warnings = [*closing_lines.warnings(procedure, fails=fails), *unreached]
             for warning in warnings:
                 display.show(warning.map_texts(partial(render, terms=self._context.cluster.terms)))
 
@@ -282,7 +315,7 @@ class Deliveries:
         except WorkstationError as error:
             run.current().has_acted = True
             self._warn_undelivered(str(error))
-        except Exception as error:  # noqa: BLE001 - a client's server must not fail an update
+        except Exception as error:  # noqa: BLE001 - the deletions must still run
             run.current().has_acted = True
             self._warn_undelivered(f"the delivery has met an {crashes.describe(error)}")
 
@@ -307,4 +340,4 @@ def _with_servers(goal: Goal, servers: _Servers) -> Goal:
 
 def _wait_for(running: Future[None], _is_applied: bool) -> list[str]:
     running.result()
-    return []  # A client's server must not fail an update.
+    return []  # Such a delivery has no hold, so it cannot fail the update.

@@ -5,19 +5,19 @@ rotation replaces a client's credentials, and stays open until its servers use t
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.clients import PATRONI
-from etcd_component.advice.codes import code_of
+from etcd_component.advice.codes import Coded, code_of
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Client
 from etcd_component.plan.delivery import verification
 from etcd_component.plan.delivery.coverage import new_servers
-from etcd_component.plan.delivery.types import CredentialRotation
-from etcd_component.plan.patroni.instructions import setting_to_accept
+from etcd_component.plan.delivery.lasting_access import access_to_end, name_access, ways_to_lock_out
+from etcd_component.plan.delivery.types import CredentialRotation, DeliveryPlan
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Procedure
@@ -67,8 +67,11 @@ def _is_ready_to_start(report: DeliveryReport) -> bool:
     return not (report.error or any(each.is_running or each.problem for each in report.programs))
 
 
-def warnings(done: Procedure) -> Iterator[Message]:
-    """Yield warnings about unfinished work: first the consequences, then causes, then the fix."""
+def warnings(done: Procedure, *, fails: bool = False) -> Iterator[Message]:
+    """Yield warnings about unfinished work: first the consequences, then causes, then the fix.
+
+    If the update `fails`, only its error says how to go on without a server.
+    """
     reading = done.site.read_scopes() if done.deployer.written or done.finished else ScopesReading()
     rotations = done.left.unfinished
     if stuck := [each for each in rotations if not done.obstacles.get(each.client)]:
@@ -79,7 +82,9 @@ def warnings(done: Procedure) -> Iterator[Message]:
             "The change is not finished on all members" + errors,
             remedy=Remedy("Run {up} again when all members answer", up=UP),
         )
-    yield from _warn_of_servers(done, [each for each in rotations if each not in stuck], reading)
+    waiting = [each for each in rotations if each not in stuck]
+    shortcuts = [] if fails else _advise_lockouts(done, waiting, reading)
+    yield from _warn_of_servers(done, waiting, reading, shortcuts)
     for rotation in done.finished:
         if not rotation.successors and (what := _describe_finished_rotation(done, rotation)):
             yield Message(
@@ -97,6 +102,41 @@ def warnings(done: Procedure) -> Iterator[Message]:
         yield Message(text, code=code_of(shared.words))
 
 
+def describe_failure(
+    plan: DeliveryPlan, lasting: Sequence[CredentialRotation], done: Procedure | None
+) -> str:
+    """Return the error of an update that leaves access valid which was to end.
+
+    `lasting` are the rotations that keep it valid. `done` is None if the update did not deliver.
+    """
+    found = [each for e in lasting for each in done.obstacles.get(e.client, ())] if done else []
+    if done is None:
+        fix = Remedy("Fix: run {up} for the whole stack", up=UP)
+    elif servers := sorted({each.server for each in found if each.server}):
+        fix = Remedy(
+            "Fix: bring {servers} back or up to date, as the warning above says, and run {up}"
+            " again",
+            servers=some_of(servers),
+            up=UP,
+        )
+    else:
+        fix = Remedy("Fix: correct what the warning above names, and run {up} again", up=UP)
+    named = []
+    for rotation in lasting:
+        users, certificates = name_access(access_to_end(rotation, plan.users, plan.revoked))
+        if done and {*rotation.hold.users} <= {*done.released_users} and certificates:
+            users = []
+        named.append(f"{join_words([*users, *certificates])} of client {rotation.client}")
+    problem = Coded(
+        "access-not-ended",
+        "access that was to end {works}: {access}. Each update fails until it has ended",
+        works=_UNKNOWN if done and not found else "still works",
+        access="; ".join(named),
+    )
+    shortcuts = _advise_lockouts(done, lasting, done.site.read_scopes()) if done and found else []
+    return join("\n  ", (each + "." for each in (join(". ", [problem, fix]), *shortcuts)))
+
+
 def notes(done: Procedure) -> Iterator[str]:
     """Yield the notes in the servers' reports."""
     for place, report in done.deployer.reports.items():
@@ -112,12 +152,7 @@ def _name_former_credentials(
     done: Procedure, rotation: CredentialRotation
 ) -> tuple[list[str], list[str]]:
     """Return phrases for the users and the certificates that the end of a rotation invalidates."""
-    declared = {each.user for each in done.goal.bundles.values()} | done.goal.passwords.keys()
-    count = len(done.goal.plan.revoked.intersection(rotation.hold.serials))
-    return (
-        [f"user {user}" for user in rotation.hold.users if user not in declared],
-        [f"{'each' if count > 1 else 'the'} old certificate"] if count else [],
-    )
+    return name_access(access_to_end(rotation, done.goal.plan.users, done.goal.plan.revoked))
 
 
 def _replaces_password(done: Procedure, rotation: CredentialRotation) -> bool:
@@ -173,7 +208,10 @@ def _describe_open_rotation(done: Procedure, rotation: CredentialRotation) -> st
 
 
 def _warn_of_servers(
-    done: Procedure, waiting: list[CredentialRotation], reading: ScopesReading
+    done: Procedure,
+    waiting: list[CredentialRotation],
+    reading: ScopesReading,
+    shortcuts: Sequence[str],
 ) -> Iterator[Message]:
     """Yield one warning about the servers that are not up to date or that block a rotation.
 
@@ -199,21 +237,18 @@ def _warn_of_servers(
         )  # A lockout comes first.
     if heads:
         lines = verification.merged_lines(causes)
-        remedy = _AGAIN + _lockout_advice(done, waiting, reading)
+        remedy = join(". ", [_AGAIN, *shortcuts])
         warning = _warning("servers-behind", *heads, *lines, remedy=remedy)
         has_lockout = any(lost for lost in behind)
         yield replace(warning, rank=Rank.URGENT) if has_lockout else warning
 
 
-def _lockout_advice(
-    done: Procedure, waiting: list[CredentialRotation], reading: ScopesReading
-) -> str:
-    obstacles = (o for each in waiting if each.kind == PATRONI for o in done.obstacles[each.client])
-    names = {each.prefix: each.name for each in reading.scopes}
-    if scopes := sorted({names.get(p, p) for each in obstacles for p in each.prefixes}):
-        accept = setting_to_accept(scopes, done.goal.accept_demotion)
-        return ". To lock those servers out instead, accept a demotion with " + accept
-    return ""
+def _advise_lockouts(
+    done: Procedure, rotations: Sequence[CredentialRotation], reading: ScopesReading
+) -> list[str]:
+    obstacles = {each: done.obstacles.get(each.client, ()) for each in rotations}
+    ways = ways_to_lock_out(obstacles, reading, done.goal.accept_demotion)
+    return [Text("If you cannot wait, {way}", way=each) for each in ways]
 
 
 def _describe_outdated_servers(clients: list[str], lost: str) -> str:

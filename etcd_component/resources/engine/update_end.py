@@ -72,6 +72,8 @@ class After(Enum):
 
     DELIVERY = auto()
     """Wait for a delivery that runs beside the deletions (`delivery/after_steps.py`)."""
+    LASTING_ACCESS = auto()
+    """Fail if access that was to end still works (`delivery/after_steps.py`)."""
     PRIMARIES = auto()
     """Fail if a scope has lost or changed its primary (`messages/primaries.py`).
 

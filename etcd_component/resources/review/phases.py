@@ -24,7 +24,7 @@ from etcd_component.observe.drift import DriftObserver
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.checks import BEFORE_CORRECTION, OF_MACHINES, CheckStage, run_stages
 from etcd_component.plan.delivery.early_edits import Evidence
-from etcd_component.plan.recovery import is_recovery
+from etcd_component.plan.recovery import is_recovery, waits_for_no_server
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import removals
 from etcd_component.preview.changes.summary import summarize
@@ -221,6 +221,7 @@ class UpdateReview:
             ready_for_tls_change=Evidence(self._plan, plan).proven_scopes(),
             guarded_removal=observation.prepare_removal_check(self._plan, plan),
             is_recovery=is_recovery(self._plan, plan),
+            waits_for_no_server=waits_for_no_server(self._plan, plan),
             object_to_disconnect=partial(reconnects.find_objection, self._plan, plan),
         )
 

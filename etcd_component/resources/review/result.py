@@ -40,6 +40,8 @@ class PatroniBaseline:
     """
     is_recovery: bool = False
     """Whether the update is a recovery, which does not fail for a lost or changed primary."""
+    waits_for_no_server: bool = False
+    """Whether any step is a recovery, so that no client's server may fail the update."""
     object_to_disconnect: Callable[[bool], str] = lambda _: ""
     """A function that asks why Patroni's connections may not end, with True by a restart."""
 

@@ -18,6 +18,7 @@ from etcd_component.model import Permission, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.zones import Zones
 from etcd_component.plan.access import former_files
+from etcd_component.plan.delivery.rotations import recorded_access_to_end
 from etcd_component.plan.destroy.erased_members import Remains, find_remains
 from etcd_component.render import desired_state
 from etcd_component.shared.access.hold import Hold
@@ -171,6 +172,8 @@ class DesiredCluster:
     removed_access: Names = field(default_factory=Names)
     """The users and roles that the stack has removed."""
     rotations: CredentialRotations = field(default_factory=CredentialRotations)
+    ending_access: Mapping[str, Hold] = field(default_factory=dict, kw_only=True)
+    """The removed users and revoked certificates that each of `rotations` keeps, by client."""
     pending_disconnects: Mapping[str, int] = field(default_factory=dict)
     """The members that may have connections from before a removal; see `Disconnects.pending`."""
 
@@ -312,6 +315,7 @@ def build_if_formed(record: ClusterRecord) -> DesiredCluster | None:
         hosted=tuple(hosted_clients(record)),
         removed_access=record.removed_access.names,
         rotations=record.access.rotations,
+        ending_access=recorded_access_to_end(record),
         pending_disconnects=record.access.disconnects.pending,
         restored=record.restored,
         restoring=record.restoring,

@@ -148,6 +148,20 @@ def test_a_rotation_explains_the_former_login_and_shows_without_ssh(seen):
     assert "server-files" in found(report(seen, server("password", "CA", outdated=(FILE,))))
 
 
+@pytest.mark.parametrize("ending", [Hold(), Hold(("pg",)), Hold(serials=("a1",))])
+@pytest.mark.parametrize("answer", [None, DeliveryReport("pg", "timed out", has_answered=False)])
+def test_only_access_that_was_to_end_counts_without_a_flag(seen, ending, answer):
+    rotation = CredentialRotation("pg", "patroni", PREFIX, Hold(("pg",)) | ending, ("pg",))
+    fields = {"rotations": CredentialRotations((rotation,)), "ending_access": {"pg": ending}}
+    result = report(replace(seen, cluster=replace(seen.cluster, **fields)), answer)
+    assert found(result).endswith("handover-unfinished")
+    document = formats.as_json("prod", [result])
+    assert result.exit_status() == document["exit"] == bool(ending)
+    assert violations(document) == []
+    offers_acceptance = "etcd_accept_demotion" in result.clients.findings[-1].message
+    assert offers_acceptance is bool(ending and answer)
+
+
 def test_nothing_unseen_is_called_healthy(well, seen):
     assert report(well, None).clients is None
     text = formats.as_text([report(seen, None)], width=100, colour=False)

@@ -401,6 +401,14 @@ def test_a_removal_that_a_silent_server_has_stopped_is_repeated(on_call):
     assert not on_call.resolve_kept_voter(kept)
 
 
+def test_a_revocation_that_waits_is_finished_once_the_silent_server_is_back(on_call, rules):
+    failed = Outcome(1, "error: cluster etcd: access that was to end still works: ...")
+    on_call.act("silent standby")
+    assert not on_call.resolve_kept_access(Outcome(1, "another error"))
+    assert on_call.resolve_kept_access(failed)
+    assert not on_call.resolve_kept_access(failed)
+
+
 def test_a_refused_defragmentation_is_repeated_after_each_advised_step(on_call, rules):
     database, on_call._update = on_call.database, mock.Mock(return_value=Outcome(0, ""))
     for kind in ("primary reaches only the oldest voter", "silent standby"):

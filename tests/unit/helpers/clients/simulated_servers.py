@@ -51,9 +51,8 @@ class World:
         self.declared = {client.name}
         self.users.setdefault(client.name, password)
         clients = (client,) if client.delivery else ()
-        plan = DeliveryPlan(
-            clients, CredentialRotations(rotations, 1), frozenset({"a1"} - {certificate})
-        )
+        revoked, users = frozenset({"a1"} - {certificate}), frozenset(self.declared)
+        plan = DeliveryPlan(clients, CredentialRotations(rotations, 1), revoked, users)
         bundle = ClientBundle(
             "etcd", client.name, "patroni", PREFIX, (), password, "ca", certificate, "key"
         )

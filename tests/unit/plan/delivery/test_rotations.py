@@ -10,6 +10,8 @@ import pytest
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import Permission, resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.plan.delivery.lasting_access import access_to_end
+from etcd_component.plan.delivery.rotations import recorded_access_to_end
 from etcd_component.preview.changes import deliveries
 from etcd_component.shared.access.hold import Hold
 from etcd_component.state import formats
@@ -204,3 +206,19 @@ def test_the_command_line_gives_the_password_that_etcd_accepts(monkeypatch, in_e
     monkeypatch.setattr(desired, "build_if_formed", lambda record: record)
     monkeypatch.setattr(ScopeReader, "accepts", accepts)
     assert passwords.find_accepted(record_of(parse(held(password=NEW)))) == {"tool": shown}
+
+
+@pytest.mark.parametrize(
+    ("edit", "users", "has_serial"),
+    [
+        ({"password": NEW}, (), False),
+        ({"cert_generation": 2, "revoked": (1,)}, (), True),
+        ({"name": "next"}, ("tool",), True),
+    ],
+)
+def test_the_update_and_the_status_agree_on_access_that_was_to_end(edit, users, has_serial):
+    expected = Hold(users, serials=serial(first()) if has_serial else ())
+    for state in (first(), held(**edit)):
+        plan = plan_of(parse(state), model(**edit)).delivery
+        assert access_to_end(*plan.rotations.unfinished, plan.users, plan.revoked) == expected
+    assert recorded_access_to_end(record_of(parse(held(**edit)))) == {"tool": expected}

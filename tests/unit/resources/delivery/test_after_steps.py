@@ -2,6 +2,7 @@
 
 import asyncio
 import threading
+from contextlib import nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -89,6 +90,22 @@ def test_outputs_keep_the_old_password_while_a_server_is_down(world):
     made = update(model(password="new"))
     assert (password_in(made), left_open(made)[0].passwords) == ("old", ("old",))
     assert f"{REPLICA} does not answer" in str(world.warnings)
+
+
+@pytest.mark.parametrize(
+    ("edit", "fails"),
+    [
+        ({"password": "new"}, False),
+        ({"cert_generation": 2, "revoked": (1,)}, True),
+        ({"name": "next"}, True),
+    ],
+)
+def test_only_access_that_was_to_end_fails_the_update(world, monkeypatch, edit, fails):
+    end, world.machines[REPLICA].is_down = UpdateEnd(), True
+    monkeypatch.setattr(after_steps.interceptor, "update_end", lambda: end)
+    update(model(**edit))
+    with pytest.raises(pulumi.RunError, match="was to end") if fails else nullcontext():
+        end.run(lambda: None)
 
 
 def test_an_unexpected_error_fails_no_update(world):
