@@ -17,4 +17,4 @@ def with_release(stack: Stack, release: str) -> Stack:
             shutil.copy(project.program / name, home / "program")
         for name in ("state", "printed", "program/stacks", "program/.venv"):
             (home / name).symlink_to(project.home / name)
-    return Stack(dataclasses.replace(project, home=home), stack.name, stack.environment)
+    return dataclasses.replace(stack, project=dataclasses.replace(project, home=home))

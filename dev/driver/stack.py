@@ -142,12 +142,19 @@ class Project:
         """A file for the output of one command."""
         return self.output_directory / f"{next(self._count):04d}-{label}"
 
-    def stack(self, config: Config, *, name: str = "", passphrase: bool = False) -> Stack:
+    def stack(
+        self,
+        config: Config,
+        *,
+        name: str = "",
+        passphrase: bool = False,
+        declines_backups: bool = True,
+    ) -> Stack:
         """A new stack with this configuration (keys without namespace).
 
         With `passphrase` its key is derived from PASSPHRASE, which slows down each command.
         """
-        stack = Stack(self, name or f"live{next(self._count)}")
+        stack = Stack(self, name or f"live{next(self._count)}", declines_backups=declines_backups)
         stack.write(config)
         if passphrase or not self.is_quick:
             stack.pulumi("stack", "init", stack.name, "--secrets-provider", "passphrase")
@@ -201,6 +208,8 @@ class Stack:
     project: Project
     name: str
     environment: dict[str, str] = field(default_factory=dict)
+    declines_backups: bool = field(default=True, kw_only=True)
+    """Whether `write` sets `etcd_backup: false` where it is unset, which saves time."""
     _plan: tuple[str, ...] = field(default=(), init=False)
 
     @property
@@ -223,9 +232,11 @@ class Stack:
     def write(self, config: Config) -> None:
         """Write the configuration; keys are without namespace. Secrets set before are kept."""
         config = copy.deepcopy(config)
-        if self.project.is_quick:
-            for group in config.get("inventory", {}).values():
-                variables = group.setdefault("vars", {})
+        for group in config.get("inventory", {}).values():
+            variables = group.setdefault("vars", {})
+            if self.declines_backups:
+                variables.setdefault("etcd_backup", False)
+            if self.project.is_quick:
                 variables.setdefault("etcd_options", {"bcrypt-cost": _FAST_BCRYPT_COST})
                 variables |= elections.setting("etcd_election_timeout") | variables
         document: dict[str, Any] = (

@@ -13,7 +13,7 @@ TRUTH = "the preview says what the update does"
 _NEW, _REPLACED = "a new cluster of", "ALL DATA IS REPLACED"
 _ALL_RESTART = rf"{_NEW}|{_REPLACED}|is adopted|the adoption of|restore"
 _ALWAYS_WARNED = (
-    "bcrypt-cost|no backups are taken|Clients of cluster|lets a user read all keys"
+    "bcrypt-cost|Clients of cluster|lets a user read all keys"
     "|no client can log in by certificate yet"
 )
 _NEEDS_AN_EDIT = "so restore the data of one|joins only with a higher|the nodes refuse that if"

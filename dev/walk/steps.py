@@ -169,7 +169,7 @@ class Walk:
             own_ca=int(self.own_ca),
         )
         return empty.adding(*range(self.size)).using(
-            etcd_backup=self.backups or None, etcd_safeguard=self.safeguard or None
+            etcd_backup=self.backups, etcd_safeguard=self.safeguard or None
         )
 
     @classmethod

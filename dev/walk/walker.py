@@ -186,7 +186,7 @@ class Walker:
             served = not fault and plan.restores is not Source.SURVIVOR
             require_soon(lambda: invariants.is_healthy(site))
             self._data.check_restored()
-            if served and "etcd_backup" in after.variables:
+            if served and after.variables.get("etcd_backup"):
                 self._data.check_backup_of_replaced(host.node for host in after.members.values())
             self._id = invariants.cluster_id(site)
         return after

@@ -119,6 +119,8 @@ class Settings:
     ca_days: int = 7300
     """The validity of a newly generated CA. An existing CA keeps its validity."""
     backup: Backup | None = None
+    backup_is_default: bool = field(default=False, compare=False)
+    """Whether `etcd_backup` is unset, so that the state has decided `backup`."""
     restore: Restore | None = None
     safeguard: bool | None = None
     """Refuse the removal of members and of the cluster.

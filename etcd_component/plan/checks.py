@@ -63,6 +63,7 @@ from etcd_component.plan.settings import (
     plain_backups,
     preferred_leaders,
     secret_values,
+    undecided_backups,
     versions,
     zones,
 )
@@ -250,6 +251,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         _each_cluster(unreachable.warn_of_skipped_members),
         _each_cluster(fence_warnings.warn_if_weakened),
         _each_cluster(preferred_leaders.warn_of_unreached_members),
+        _each_cluster(undecided_backups.warn_if_unset),
         zones.warn_of_weak_layout,
         demotions.warn_of_unjudged,
         demotions.warn_of_possible,

@@ -42,7 +42,7 @@ def failure(outcome):
 def test_stack_of_an_inventory_is_continued_by_two_calls(nodes, project, main):
     def on(node, **more):
         members = [{"seq": 1, "address": nodes.address(node)}]
-        return {"nodes": members, "election_timeout": elections.timeout(), **more}
+        return {"nodes": members, "election_timeout": elections.timeout(), "backup": False, **more}
 
     def declare(**clusters):
         stack.environment["CLUSTERS"] = json.dumps(clusters)

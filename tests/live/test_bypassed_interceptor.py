@@ -27,7 +27,7 @@ machine = pulumi.Stash("machine", input=os.environ["ADDRESS"])
 _sync_await(parent.urn.future())  # Registered before the interceptor exists.
 EtcdCluster(
     "etcd",
-    {"nodes": [{"seq": 1, "address": os.environ["ADDRESS"]}], "rm_pkg": True},
+    {"nodes": [{"seq": 1, "address": os.environ["ADDRESS"]}], "rm_pkg": True, "backup": False},
     pulumi.ResourceOptions(parent=parent, depends_on=[machine]),
 )
 """

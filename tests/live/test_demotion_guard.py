@@ -17,7 +17,7 @@ from etcd_component import EtcdCluster
 from etcd_component.resources.components.cluster import by_cluster
 
 def cluster(name):
-    return EtcdCluster(name, {"nodes": [{"seq": 1, "address": os.environ[name]}]})
+    return EtcdCluster(name, {"nodes": [{"seq": 1, "address": os.environ[name]}], "backup": False})
 
 other = cluster("other")
 if os.environ["DECLARED"] == "at once":

@@ -54,7 +54,8 @@ def test_stack_of_release_0_1_is_continued_whole(  # noqa: PLR0915 - one story
             shell(lab, FIRST + at, "journalctl --sync")
         return [journal(lab, FIRST + at).count("Starting etcd.service") for at in range(3)]
 
-    stack = project.stack(inventory(lab, 3, etcd_clients={"app": APP}, **SETTINGS))
+    config = inventory(lab, 3, etcd_clients={"app": APP}, **SETTINGS)
+    stack = project.stack(config, declines_backups=False)  # Release 0.1 has no `etcd_backup`.
     old = with_release(stack, "0.1")
     old.up()
     revoked = client("first")

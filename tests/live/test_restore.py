@@ -268,10 +268,13 @@ def test_snapshot_file_is_restored_after_the_loss_of_all_nodes(
 def test_cluster_that_is_rebuilt_without_a_version_takes_an_older_backup(
     nodes, project, connect, version
 ):
-    """The machine and the state are gone, and only the directory with the backups is left."""
+    """The machine and the state are gone, and only the directory with the backups is left.
+
+    Neither stack sets `etcd_backup`, so both have the backups of a new cluster.
+    """
     clients = {"pg": {"kind": "patroni", "prefix": "/pg/"}}
-    variables = {"etcd_backup": True, "etcd_clients": clients}
-    old = project.stack(inventory(nodes, 1, etcd_version=version, **variables))
+    config = inventory(nodes, 1, etcd_version=version, etcd_clients=clients)
+    old = project.stack(config, declines_backups=False)
     old.up()
     lease = connect(old)("lease", "grant", "3600").split()[1]
     connect(old)("put", "/before", "1", "--lease", lease)
@@ -280,8 +283,10 @@ def test_cluster_that_is_rebuilt_without_a_version_takes_an_older_backup(
     shell(nodes, FIRST, WIPE)
 
     restore = {"from": backup, "number": 1}
-    new = project.stack(inventory(nodes, 3, etcd_restore=restore, **variables))
+    config = inventory(nodes, 3, etcd_restore=restore, etcd_clients=clients)
+    new = project.stack(config, declines_backups=False)
     assert "to upgrade" not in new.up().text
+    assert shell(nodes, FIRST + 2, "systemctl is-active etcd_backup.timer") == "active"
 
     client = connect(new)
     client.assert_one_healthy_cluster(*names(1, 2, 3))

@@ -22,6 +22,7 @@ for name, address in zip(("one", "two"), os.environ["ADDRESSES"].split()):
         "options": {"bcrypt-cost": 4},
         "snapshot_count": int(os.environ["COUNT"]),
         "rm_pkg": True,
+        "backup": False,
     })
     pulumi.export(name, cluster.endpoints)
 """

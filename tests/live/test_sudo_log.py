@@ -33,6 +33,7 @@ app = {"kind": "generic", "prefix": "/a/", "hosts": [made("SERVER")], "owner": "
 EtcdCluster("etcd", {
     "nodes": [{"seq": 1, "address": made("NODE")}],
     "ssh": {"user": "admin"},
+    "backup": False,
     "clients": {"app": app},
 })
 """

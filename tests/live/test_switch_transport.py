@@ -33,7 +33,8 @@ from etcd_component.resources.components.cluster import by_cluster
 from etcd_component.plan.checks import CHECKS, CheckStage
 
 CHECKS[CheckStage.PRECONDITION] = []
-cluster = EtcdCluster("etcd", {"options": {"bcrypt-cost": 4}, **json.loads(os.environ["ARGS"])})
+args = {"options": {"bcrypt-cost": 4}, "backup": False, **json.loads(os.environ["ARGS"])}
+cluster = EtcdCluster("etcd", args)
 for name, value in by_cluster({"etcd": cluster.outputs}).items():
     pulumi.export(name, value)
 """

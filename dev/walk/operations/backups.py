@@ -18,7 +18,7 @@ class SwitchBackups(Operation):
         return {"on": not cluster.variables.get("etcd_backup")}
 
     def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
-        return Plan(cluster.using(etcd_backup=arguments["on"] or None, etcd_restore=None))
+        return Plan(cluster.using(etcd_backup=arguments["on"], etcd_restore=None))
 
 
 class RestoreBackup(Operation):

@@ -10,6 +10,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component.advice.text import Text, either
+from etcd_component.inventory.building import default_backup
 from etcd_component.inventory.reading.variables import Vars
 from etcd_component.inventory.schema.backup_fields import (
     BACKUP_FIELDS,
@@ -55,13 +56,21 @@ _CREDENTIALS: Final[Mapping[str, tuple[frozenset[str], frozenset[str]]]] = {
 
 
 def read(
-    settings: dict[str, Any], vars_: Vars, context: BuildContext, diagnostics: Diagnostics
+    cluster: str,
+    settings: dict[str, Any],
+    vars_: Vars,
+    context: BuildContext,
+    diagnostics: Diagnostics,
 ) -> None:
     """Replace the backup and the restore in `settings` with model objects.
 
     An entry that is turned off or cannot be read is removed.
     """
-    if (backup := settings.pop("backup", False)) is not False:
+    if "etcd_backup" not in vars_:
+        previous = context.previous.cluster(cluster)
+        settings["backup"] = default_backup.choose(previous, adopts="adopt" in settings)
+        settings["backup_is_default"] = True
+    elif (backup := settings.pop("backup", False)) is not False:
         located = Located({} if backup is True else backup, vars_["etcd_backup"].location)
         with diagnostics.at(located.location):
             settings["backup"] = _read_backup(located, context, diagnostics)

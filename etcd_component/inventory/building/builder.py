@@ -81,6 +81,12 @@ class ClusterBuilder:
         name, dot, entry = self.option_path(key).partition(".")
         return self.group.vars[name].location + dot + entry
 
+    def target_location(self, target: str) -> str:
+        """Return where a backup target is declared, or would be if it is the default."""
+        located = self.group.vars.get("etcd_backup")
+        start = located.location if located else f"{self.group.location}.vars.etcd_backup"
+        return f"{start}.targets.{target}"
+
     def cluster(self) -> Cluster:
         """Return the cluster, with its instances sorted by `seq`."""
         instances = sorted(
@@ -173,7 +179,7 @@ def _build_settings(
     values.setdefault("archive_url", releases.OFFICIAL_ARCHIVE)
     values["options"] = _read_options(values, vars_, diagnostics)
     access.read(values, vars_, diagnostics)
-    backup.read(values, vars_, context, diagnostics)
+    backup.read(name, values, vars_, context, diagnostics)
     if "etcd_defrag" in vars_:
         defrag.read(values, vars_["etcd_defrag"].location, diagnostics)
     if "archive_file" in values:

@@ -4,6 +4,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory.building.builder import ClusterBuilder
 from etcd_component.model import BackupTarget, Instance, Monitor, Node
 from etcd_component.model.errors import Diagnostics
@@ -12,6 +13,7 @@ from etcd_component.shared.backups import backup_directory
 _Machines = Mapping[object, Sequence[Instance]]
 """Instances by each of their `Node.machine_keys`."""
 _LOOPBACK: Final = re.compile(r"localhost|127\.[\d.]+|::1")
+_DEFAULT_FIX: Final = Text("use another data directory, or give {etcd_backup} another target")
 
 
 def check(
@@ -38,9 +40,9 @@ def check(
             directory = target.options.get("directory", "")
             if conflict := backup_directory.conflict(directory, unusable):
                 diagnostics.error(
-                    f"{cluster.group.vars['etcd_backup'].location}.targets.{target.name}.directory",
+                    f"{cluster.target_location(target.name)}.directory",
                     f"backups in {directory} would be inside {conflict}",
-                    backup_directory.FIX,
+                    _DEFAULT_FIX if cluster.settings.backup_is_default else backup_directory.FIX,
                 )
 
 

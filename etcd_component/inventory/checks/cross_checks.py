@@ -23,8 +23,6 @@ _METRICS_URLS: Final = "listen-metrics-urls"
 _ALL_ADDRESSES: Final = frozenset({"", "0.0.0.0", "[::]"})  # noqa: S104
 PIGSTY_PASSWORD: Final = "Etcd.Root"  # noqa: S105 - published, which is the point
 MANY_VOTERS: Final = 7
-PRODUCTION_VOTERS: Final = 3
-"""The number of voters from which backups are expected. Smaller clusters are for development."""
 RECOMMENDED_QUOTA: Final = 8 * 1024**3
 """The maximum that etcd's documentation suggests, in bytes."""
 
@@ -299,9 +297,4 @@ def advice(builder: ClusterBuilder) -> Iterator[str]:
         yield (
             f"a quota of {settings.quota_bytes / 1024**3:g} GiB is more"
             " than the 8 GiB that etcd's documentation suggests"
-        )
-    if voters >= PRODUCTION_VOTERS and "etcd_backup" not in builder.group.vars:
-        yield Text(
-            "no backups are taken. Set {etcd_backup} to true, or to false if something else"
-            " takes them"
         )

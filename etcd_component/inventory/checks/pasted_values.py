@@ -117,7 +117,7 @@ def _in_scope(client: Client) -> InvalidValue | None:
 def _in_backup(cluster: ClusterBuilder) -> Iterator[_Found]:
     backup = cluster.settings.backup
     for target in backup.targets if backup else ():
-        location = f"{cluster.group.vars['etcd_backup'].location}.targets.{target.name}"
+        location = cluster.target_location(target.name)
         for field in _OF_TARGETS:
             yield _examine(f"{location}.{field}", target.options.get(field, ""))
         # A command may well end with a straight quote.

@@ -29,6 +29,8 @@ def recorded_outputs(children: ClusterResources, *, protect: bool, retain: bool)
     }
     if plan.disconnects != DisconnectPlan():
         outputs["disconnects"] = children.disconnects
+    if not (model.settings.backup or model.settings.backup_is_default):
+        outputs["declines_backups"] = True
     if model.terms is Terms.ARGUMENTS:
         outputs["terms"] = model.terms.value
     return outputs

@@ -65,6 +65,7 @@ def cluster_record(state: LastUpdate, cluster: str, names: Sequence[str]) -> Clu
         removed_access=_removed_access(state, cluster),
         endpoints=tuple(outputs.get("endpoints") or ()),
         installed_backup=backup,
+        declines_backups=bool(outputs.get("declines_backups")),
         backup_key=backup_key if isinstance(backup_key, list) else (),
         proxy_login=_proxy_login(state, backup, present),
         terms=Terms.ARGUMENTS if outputs.get("terms") == Terms.ARGUMENTS.value else Terms.INVENTORY,

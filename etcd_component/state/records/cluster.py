@@ -14,6 +14,7 @@ from etcd_component.model import Delivery, Instance, releases
 from etcd_component.model.decoding import from_json
 from etcd_component.model.zones import Zones
 from etcd_component.shared.access.removed import RemovedAccess
+from etcd_component.shared.machine.node_services import BACKUP
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.state.records.access import AccessRecord
 from etcd_component.state.records.adoption import AdoptionRecord
@@ -79,6 +80,8 @@ class ClusterRecord:
     endpoints: tuple[str, ...] = ()
     installed_backup: Mapping[str, Any] = field(default_factory=dict, repr=False)
     """The backup settings as they are installed on the nodes, with keys; empty without backups."""
+    declines_backups: bool = False
+    """Whether the last update had `etcd_backup: false`. Releases up to 0.11 did not record this."""
     backup_key: Sequence[str] = field(default=(), repr=False)
     """The age recipient and identity that encrypt and decrypt backups; empty without a key."""
     proxy_login: str | None = field(default=None, repr=False)
@@ -116,6 +119,14 @@ class ClusterRecord:
     def is_formed(self) -> bool:
         """Whether the cluster has a member, or may have one because the state is unavailable."""
         return not self.available or bool(self.members)
+
+    @property
+    def is_new(self) -> bool:
+        """Whether the next update creates the cluster or continues its create, unless it adopts."""
+        has_existed = self.declared or self.is_migrating or self.adoption.has_begun
+        if has_existed or Operation.DESTROY in self.under_way:
+            return False
+        return not self.members or Operation.CREATE in self.under_way
 
     @property
     def peer_urls(self) -> dict[str, str]:
@@ -161,6 +172,25 @@ class ClusterRecord:
     def accept_demotion(self) -> tuple[str, ...]:
         """The `etcd_accept_demotion` of the last update."""
         return tuple(self.declared.get("accept_demotion", ()))
+
+    @property
+    def has_backups(self) -> bool:
+        """Whether backups are declared or installed, or an unfinished create was to install them.
+
+        A create records its settings only after the users. Until then, the evidence is the step
+        that takes a backup first, which precedes the members.
+        """
+        instances = [each for each in self.instances.values() if not each.lost]
+        if any(BACKUP.name in each.services for each in instances):
+            return True
+        if self.declared:
+            return bool(self.declared.get("backup"))
+        return any(each.backed_up_before is not None for each in instances)
+
+    @property
+    def is_backup_undecided(self) -> bool:
+        """Whether the last update left the cluster without backups, and without `false`."""
+        return bool(self.declared) and not (self.has_backups or self.declines_backups)
 
     @cached_property
     def release(self) -> Release | None:

@@ -153,6 +153,8 @@ class DesiredCluster:
     """Whether the stack has other clusters."""
     blocks_destroy: bool = False
     """Whether a destroy is refused until an update has set `etcd_safeguard: false`."""
+    is_backup_undecided: bool = False
+    """Whether the cluster has no backups, and no update has recorded `etcd_backup: false`."""
     serves_pigsty: bool = False
     """Whether the cluster was adopted from Pigsty, or provides the files that Pigsty expects."""
     zones: Zones = field(default_factory=Zones)
@@ -327,6 +329,7 @@ def build_if_formed(record: ClusterRecord) -> DesiredCluster | None:
         is_auth_off=record.adoption.is_auth_off,
         situation=_situation(record),
         zones=record.zones,
+        is_backup_undecided=record.is_backup_undecided,
         serves_pigsty=(adopted is not None and adopted.origin == PIGSTY)
         or any(each.has_pigsty_paths for each in record.instances.values()),
     )

@@ -8,6 +8,7 @@ from enum import Enum, auto
 
 from etcd_component.status.findings.backups.future_dated import future_findings
 from etcd_component.status.findings.backups.outdated import backup_findings
+from etcd_component.status.findings.backups.undecided import undecided_findings
 from etcd_component.status.findings.clients.copies import copy_findings
 from etcd_component.status.findings.clients.reachability import reachability_findings
 from etcd_component.status.findings.clients.rotations import rotation_findings
@@ -112,6 +113,7 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[StatusFinding]], ...]
         unrecorded_findings,
         disconnect_findings,
         backup_findings,
+        undecided_findings,
         future_findings,
         defrag_findings,
         zone_findings,

@@ -97,7 +97,7 @@ def test_the_claim_of_a_monitor_from_arguments_has_the_terms():
 
 
 def test_a_command_fails_in_the_terms_of_its_stack(capsys):
-    assert stacks.run("backup", "test", state=stacks.state_of(update()))[0] != 0
+    assert stacks.run("backup", "test", state=stacks.state_of(update(backup=False)))[0] != 0
     assert "; set `backup=True` and run `etcd-cluster up test`" in capsys.readouterr().err
     stacks.run("backup", "test", state=stacks.state_of(recording.recorded(recording.cluster())))
     assert "; set etcd_backup: true in its vars" in capsys.readouterr().err

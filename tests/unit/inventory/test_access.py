@@ -79,6 +79,7 @@ def test_a_client_gets_the_least_permission_that_its_kind_needs(
 def test_a_client_creates_a_role_and_a_user_of_its_name(cluster: MakeCluster) -> None:
     model = cluster(
         **APP,
+        etcd_backup=False,
         etcd_users={"zoe": {"roles": ["app"]}},
         etcd_clients={
             "pg-main": {

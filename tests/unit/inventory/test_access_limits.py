@@ -21,7 +21,7 @@ def clients(count, name="c"):
 
 
 def test_the_agent_parses_the_command_for_500_clients_with_usual_names(cluster):
-    model = cluster(etcd_clients=clients(500, "pg-payments-europe-"))
+    model = cluster(etcd_clients=clients(500, "pg-payments-europe-"), etcd_backup=False)
     line = command_line(["declare"], access.options(model.all_roles, model.all_users))
     options = parse(DeclareOptions, "etcd-node", shlex.split(line.replace("\\\n", "")))
     assert len(options.users) == len(options.role_grants) == 500

@@ -25,7 +25,6 @@ def test_etcd_backup_true_uses_the_defaults_and_false_disables_backups(
     assert cluster(etcd_backup=True).settings.backup == Backup()
     assert cluster(etcd_backup={}).settings.backup == Backup()
     assert cluster(etcd_backup=False).settings.backup is None
-    assert cluster().settings.backup is None
 
 
 @pytest.mark.parametrize("interval", ["daily", "@daily", "1d", "24 hours"])
@@ -143,7 +142,8 @@ def test_the_user_name_etcd_backup_is_reserved(errors: Errors) -> None:
 def test_an_incomplete_etcd_restore_is_refused_with_a_fix(
     errors: Errors, value: Any, problem: str, fix: str
 ) -> None:
-    (error,) = errors({"etcd": {"hosts": {"a": {"etcd_seq": 1}}, "vars": {"etcd_restore": value}}})
+    vars_ = {"etcd_backup": False, "etcd_restore": value}
+    (error,) = errors({"etcd": {"hosts": {"a": {"etcd_seq": 1}}, "vars": vars_}})
     assert problem in error.problem
     assert fix in error.fix
 

@@ -25,7 +25,7 @@ def test_each_program_of_the_manual_gets_its_prefix_as_written(cluster):
 
 def test_roles_add_to_a_prefix_or_replace_it(cluster):
     clients = {"a": TOOL | {"roles": ["app"]}, "b": {"kind": "generic", "roles": ["a"]}, "c": K8S}
-    model = cluster(**APP, etcd_cert_logins=True, etcd_clients=clients)
+    model = cluster(**APP, etcd_cert_logins=True, etcd_clients=clients, etcd_backup=False)
     assert model.all_users == (
         User("a+cert", ("a", "app")),
         User("b", ("a", "b")),
@@ -85,8 +85,14 @@ def test_an_invalid_setting_is_reported_alone(errors):
     ],
 )
 def test_warnings(read, variables, expected):
-    _, warnings = read(group(etcd_cert_logins=True, **{"etcd_clients": {"k8s": K8S}} | variables))
+    usual = {"etcd_clients": {"k8s": K8S}, "etcd_backup": False}
+    _, warnings = read(group(etcd_cert_logins=True, **usual | variables))
     assert all(part in warning for part, warning in zip(expected, warnings, strict=True))
+
+
+def test_the_default_backups_of_kubernetes_get_the_warning_about_its_secrets(read):
+    _, (warning,) = read(group(etcd_cert_logins=True, etcd_clients={"k8s": K8S}))
+    assert "hold the Secrets" in warning
 
 
 def test_the_files_of_kubernetes_have_all_endpoints_and_no_password(cluster):

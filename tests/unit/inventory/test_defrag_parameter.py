@@ -6,7 +6,7 @@ from etcd_component.model import Defrag
 
 
 def test_true_uses_the_defaults_and_adds_a_user(cluster):
-    model = cluster(etcd_defrag=True)
+    model = cluster(etcd_defrag=True, etcd_backup=False)
     assert model.settings.defrag == Defrag()
     assert [(user.name, user.roles) for user in model.all_users] == [("etcd-defrag", ("root",))]
     assert cluster(etcd_defrag=False).settings.defrag is cluster().settings.defrag is None
@@ -43,6 +43,6 @@ def test_a_bad_field_gets_one_error_with_its_place(errors, field, value, text):
 
 def test_the_name_of_its_user_is_reserved_only_while_it_is_set(cluster, errors):
     users = {"etcd_users": {"etcd-defrag": {"roles": ["root"]}}}
-    assert len(cluster(**users).all_users) == 1
+    assert len(cluster(**users, etcd_backup=False).all_users) == 1
     group = {"hosts": {"a": {"etcd_seq": 1}}, "vars": users | {"etcd_defrag": True}}
     assert [error.location for error in errors({"etcd": group})] == ["etcd.vars.etcd_defrag"]

@@ -906,22 +906,6 @@ def test_a_risky_or_ignored_setting_gets_one_warning(
     assert cluster.instances
 
 
-@pytest.mark.parametrize(
-    ("members", "vars_", "warns"),
-    [
-        (2, {}, False),
-        (3, {}, True),
-        (3, {"etcd_backup": False}, False),
-        (3, {"etcd_backup": True}, False),
-    ],
-)
-def test_three_members_without_an_etcd_backup_setting_get_a_warning(
-    read: Read, members: int, vars_: dict[str, Any], warns: bool
-) -> None:
-    _, warnings = read(group(numbered(*(f"10.10.10.{n}" for n in range(1, members + 1))), **vars_))
-    assert any("no backups are taken. Set etcd_backup" in warning for warning in warnings) is warns
-
-
 # --- files
 
 

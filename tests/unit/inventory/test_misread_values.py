@@ -143,7 +143,7 @@ def test_a_setting_outside_config_gets_a_warning(tmp_path):
         (ONE % "etcd_data: /var/lib/etcd-node/etcd/data", "overlaps with /var/lib/etcd-node"),
         (ONE % "etcd_data: /opt/etcd/clusters/etcd", "etcd's programs"),
         (ONE % "etcd_data: /opt/etcd/versions", "etcd's programs"),
-        (ONE % "etcd_data: /var/backups", "final snapshots"),
+        (ONE % "etcd_data: /var/backups, etcd_backup: false", "final snapshots"),
         (ONE % "etcd_data: /opt/etcd", "etcd's programs"),
         (ONE % "etcd_backup: {passphrase: {secure: AAAB}}", "goes into etcd:secrets"),
         (ONE % "etcd_root_password: {'fn::secret': a}", "goes into etcd:secrets"),

@@ -13,7 +13,6 @@ SAMPLES = Path(__file__).parent / "data" / "pigsty"
 WITHOUT_ETCD = "infra.yml"
 PASSWORD = "Pigsty's published default"
 RETIRED = "etcd_clean is ignored"
-BACKUP = "no backups are taken"
 
 ONE = ["10.10.10.10"]
 THREE = ["10.10.10.10", "10.10.10.11", "10.10.10.12"]
@@ -22,12 +21,12 @@ EXPECTED: dict[str, tuple[list[str], list[str]]] = {
     "meta.yml": (ONE, [PASSWORD]),
     "rich.yml": (ONE, []),
     "full.yml": (ONE, [PASSWORD]),
-    "trio.yml": (THREE, [BACKUP]),
-    "safe.yml": (THREE, [BACKUP, RETIRED]),
+    "trio.yml": (THREE, []),
+    "safe.yml": (THREE, [RETIRED]),
     "slim.yml": (ONE, []),
     "build.yml": (["10.10.10.9"], [RETIRED]),
     "demo.yml": (ONE, []),
-    "simu.yml": (["10.10.10.21", "10.10.10.22", "10.10.10.23"], [BACKUP]),
+    "simu.yml": (["10.10.10.21", "10.10.10.22", "10.10.10.23"], []),
     "wool.yml": (ONE, [PASSWORD]),
 }
 """The members' addresses, and a part of each expected warning."""

@@ -113,11 +113,11 @@ def test_all_members_join_and_roll_out_before_authentication_is_enabled(stack):
     assert order == ["member"] * size + ["rollout"] * size + ["access"]
 
 
-def test_all_stacks_defragment_and_the_larger_ones_take_backups(stack):
+def test_all_stacks_defragment_and_take_backups(stack):
     resources = {each.name for each in stack.mocks.resources}
     for name in stack.members:
         assert f"{name}-defrag" in resources
-        assert (f"{name}-backup" in resources) == (stack.name in {"three", "five"})
+        assert f"{name}-backup" in resources
 
 
 def test_a_deleted_member_leaves_the_cluster(stack):

@@ -39,7 +39,7 @@ def test_what_is_announced_must_happen(text):
 
 
 DONE, FAILED = Outcome(0, "Resources:\n    ~ 2 updated\n"), Outcome(1, "error: no")
-USUAL = Outcome(0, "warning: cluster etcd: no backups are taken")
+USUAL = Outcome(0, "warning: cluster etcd: bcrypt-cost is low")
 CREATES = " +  {} creating (0s)\nResources:\n    + 1 created\n"
 
 

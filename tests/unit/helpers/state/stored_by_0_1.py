@@ -8,11 +8,13 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
+from etcd_component.inventory.building import default_backup
 from etcd_component.model import InvalidInventory, Monitor, resource_names
 from etcd_component.state import last_update, release_0_1
 from etcd_component.state.values import as_secret, is_secret
 from tests.support.instructions.renames import follow_renames
 from tests.unit.helpers.program.recording import node
+from tests.unit.helpers.state.exported import record_of
 
 RELEASED = Path(__file__).parents[3] / "released"
 STATE, NODE, INVENTORY, LATER = (
@@ -56,11 +58,11 @@ def previous():
 
 
 @pytest.fixture
-def model(read):
+def model(read, previous):
     """The cluster of the stored inventory, after the renames that its errors give."""
     with pytest.raises(InvalidInventory) as refusal:
         read(INVENTORY)
     renamed = follow_renames(INVENTORY, str(refusal.value))
     # In that stack, the monitor opened this port.
     (cluster,), _ = read(renamed | {"all": {"vars": {"etcd_exporter_port": 2381}}})
-    return cluster
+    return default_backup.from_record(record_of(previous), cluster)

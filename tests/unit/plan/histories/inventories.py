@@ -43,7 +43,7 @@ def as_setting(inventory):
     version = variables.get("etcd_version")
     if version and version not in published_checksums():  # A remedy has named it.
         variables["etcd_archive_sha256"] = "a" * 64
-    return json.dumps({"etcd": {"hosts": lines, "vars": variables}})
+    return json.dumps({"etcd": {"hosts": lines, "vars": {"etcd_backup": False, **variables}}})
 
 
 def raise_counter(values, name):

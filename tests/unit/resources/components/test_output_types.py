@@ -34,7 +34,7 @@ def test_what_mypy_accepts_works(declare):
     found = EtcdMocks().run(lambda: pulumi.export("all", output_types.accepted(declare())))["all"]
     assert found["endpoint"] == found["joined"] == f"{ADDRESS}:2379"
     assert found["urls"] == [f"https://{ADDRESS}:2379"]
-    assert found["names"] == [found["user"]] == ["pg"]
+    assert (found["names"], found["user"]) == (["etcd-backup", "pg"], "pg")
     assert (found["name"], found["ip"]) == ("etcd", ADDRESS)
     assert all(isinstance(found[key], str) for key in ("password", "key", "serial"))
 
