@@ -374,8 +374,10 @@ def find_unreachable(
     denied = (e for e in tried if e.agent and failures.kind_of(reasons[e]) is Kind.DENIED)
     if all(reasons.values()) and any(denied):
         raise ReportedError(
-            "no machine accepts a key of your SSH agent, so no changes were made. Fix: add the key"
-            " with `ssh-add`, or name another one with `etcd-cluster relogin --ssh-key FILE`"
+            Text(
+                "no machine accepts a key of your SSH agent, so no changes were made. Fix: add the"
+                " key with `ssh-add`, or name another with {etcd-cluster:relogin --ssh-key FILE}"
+            )
         )
     return {name: (login.host, reasons[login]) for name, login in pairs if reasons[login]}
 
