@@ -90,7 +90,12 @@ def _step() -> Schema:
     command = {
         "kind": _choice(["command"], "Run a command."),
         "line": _value("string", "The command line."),
-        "instance": _value("string", "Run it on this instance's node; if empty, beside Pulumi."),
+        "instance": _value("string", "Run it as root on this instance's node."),
+        "server": _value(
+            "string",
+            "Run it as root on the database server with this address. If `instance` is empty too,"
+            " run it beside Pulumi.",
+        ),
     }
     manual = {
         "kind": _choice(["manual"], "Do something by hand."),
@@ -100,6 +105,7 @@ def _step() -> Schema:
         ),
         "words": _value("string", "What to do."),
         "instance": _value("string", "The instance that it concerns, if any."),
+        "server": _value("string", "The address of the database server that it concerns, if any."),
     }
     return {
         "description": "A step that a script can follow instead of reading the message.",

@@ -53,10 +53,20 @@ class Command(Part):
     line: str
     instance: str = ""
     """The instance on whose node it runs; empty for the machine that runs Pulumi."""
+    server: str = ""
+    """The address of the database server on which it runs instead.
+
+    Root can paste the line there as it stands, and it never prompts.
+    """
+
+    @property
+    def is_local(self) -> bool:
+        """Whether it runs on the machine that runs Pulumi."""
+        return not (self.instance or self.server)
 
     def render(self, _terms: Terms, spell: Spelling = str) -> str:
         """Return the command line as the reader has to type it."""
-        return f"`{self.line if self.instance else spell(self.line)}`"
+        return f"`{spell(self.line) if self.is_local else self.line}`"
 
 
 class Action(Enum):
@@ -97,6 +107,8 @@ class Manual(Part):
     action: Action
     words: str
     instance: str = ""
+    server: str = ""
+    """The address of the database server that it concerns, if any. The words name it too."""
 
     def render(self, terms: Terms, spell: Spelling = str) -> str:
         """Return the step's words in the reader's terms."""

@@ -68,10 +68,12 @@ def host_line(edit: Edit, cluster: DesiredCluster) -> str:
 def _group_key(step: Step) -> object:
     """Return the key by which adjacent steps merge into one instruction.
 
-    Edits that set values merge, and so does the same step on several nodes.
+    Edits that set values merge, and so does the same step on several nodes or servers.
     """
     if isinstance(step, Edit) and not isinstance(step.value, EditKind):
         return Edit
+    if isinstance(step, Command) and step.server:
+        return step.line
     return replace(step, instance=""), bool(step.instance)
 
 
@@ -84,6 +86,9 @@ def _instruction(
         is_placed = all(each.instance in step.words for each in steps)
         return step.words if is_placed else f"on {nodes}, " + step.words, []
     if isinstance(step, Command):
+        if servers := [each.server for each in steps if isinstance(each, Command) and each.server]:
+            noun = "database servers" if servers[1:] else "database server"
+            return f"run this as root on the {noun} {join_words(servers)}", [step.line]
         if nodes:
             return f"run this as root on {nodes}", [step.line]
         line = layout.spell(step.line)

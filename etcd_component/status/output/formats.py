@@ -339,9 +339,10 @@ def _step_json(step: Step) -> dict[str, Any]:
         value = None if isinstance(step.value, EditKind) else step.value
         details = {"kind": "edit", "parameter": step.parameter, "change": change, "value": value}
     elif isinstance(step, Command):
-        details = {"kind": "command", "line": step.line}
+        details = {"kind": "command", "line": step.line, "server": step.server}
     else:
         details = {"kind": "manual", "action": step.action.value, "words": step.words}
+        details["server"] = step.server
     return details | {"instance": step.instance}
 
 

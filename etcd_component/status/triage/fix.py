@@ -183,7 +183,7 @@ def raised_counters(findings: Iterable[StatusFinding]) -> list[Edit]:
 
 def make_runnable(step: Step, cluster: DesiredCluster, stack: str) -> Step:
     """Add the stack, cluster and login that a local command needs to reach this cluster."""
-    if not isinstance(step, Command) or step.instance:
+    if not (isinstance(step, Command) and step.is_local):
         return step
     program, command, *rest = step.line.split(" ")
     named = [shlex.quote(stack)] if stack else []

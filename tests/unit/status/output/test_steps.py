@@ -22,7 +22,7 @@ from tests.unit.status.observations import (
 
 __all__ = ["plain_certificates"]
 
-UP = {"kind": "command", "line": "pulumi up", "instance": ""}
+UP = {"kind": "command", "line": "pulumi up", "instance": "", "server": ""}
 
 
 def steps(observation: Observation) -> dict[str, list[dict[str, Any]]]:
@@ -44,7 +44,7 @@ def test_a_counter_is_advised_with_its_next_value(well) -> None:
 def test_a_command_names_the_node_on_which_it_runs(well) -> None:
     unmounted = with_facts(well, 2, stage="lost", missing_mount="/my data")
     assert steps(unmounted) == {
-        "not-mounted": [{"kind": "command", "line": "mount '/my data'", "instance": "etcd-2"}]
+        "not-mounted": [UP | {"line": "mount '/my data'", "instance": "etcd-2"}]
     }
     full = with_members(
         well, *map(listed_member, well.cluster.members), alarms=(Alarm(2, "NOSPACE"),)
