@@ -234,7 +234,11 @@ def _postgres() -> Schema:
         ),
         "scopes": _list(_scope(), "The scopes, the most urgent first."),
         "findings": _findings("scope", "The scope that it is about, if any."),
-        "fix": _steps("The steps of the closing Fix for PostgreSQL."),
+        "fix": _steps(
+            "The steps of the closing Fix for PostgreSQL; empty while there is only to wait. If"
+            " there is no problem, they end a pause, which may be deliberate."
+        ),
+        "alternative": _steps("The commands that are left if fix is impossible; may lose commits."),
     }
     return _object("PostgreSQL; only if Patroni has keys or is declared.", keys)
 

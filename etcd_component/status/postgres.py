@@ -4,14 +4,15 @@ Nothing here performs I/O. Only `etcd-cluster status` uses this report, so its f
 preview and no update.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.remedy import NO_REMEDY
 from etcd_component.shared.diagnosis.finding_type import Trait, Urgency
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.status.findings.finders import FinderStage, find
-from etcd_component.status.findings.postgres import leaders
+from etcd_component.status.findings.postgres import cures, leaders
+from etcd_component.status.findings.postgres.servers import Servers
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import (
     Observation,
@@ -39,7 +40,25 @@ def with_postgres(
         *_unused_prefix_findings(view),
     ]
     findings.sort(key=lambda each: (each.note, each.type.urgency))
-    return replace(etcd, postgres=PostgresReport(reading, tuple(rows), tuple(findings)))
+    first = _choose_first(findings)
+    return replace(etcd, postgres=PostgresReport(reading, tuple(rows), tuple(findings), first))
+
+
+def _choose_first(findings: Sequence[StatusFinding]) -> StatusFinding | None:
+    """Return the finding whose steps are the Fix for PostgreSQL.
+
+    That is the most urgent problem, unless the Fix for etcd solves it. A scope that only has to
+    wait does not delay the others. Without a problem, it is a pause that may end now.
+    """
+    problems = [each for each in findings if not each.note]
+    waiting: set[str] = set()
+    for each in problems:
+        if each.remedy and not each.remedy.steps:
+            waiting.add(each.member)
+        elif each.member not in waiting:
+            return each if each.own_steps else None
+    pauses = (each for each in findings if each.type is leaders.PAUSED and each.steps)
+    return None if problems else next(pauses, None)
 
 
 def _rank(row: ScopeRow) -> tuple[bool, ...]:
@@ -71,11 +90,13 @@ def _add_scope_findings(row: ScopeRow, view: PostgresView) -> ScopeRow:
     if outage and is_explained and not needs_prefix:
         # If some user may still write the scope, it is cut off rather than retired, so do not
         # advise deleting its keys.
-        retire = NO_REMEDY if view.access.writers(scope.prefix) else outage.alternative
+        is_used = scope.servers or view.access.writers(scope.prefix)
+        retire = NO_REMEDY if is_used else outage.alternative
         found[found.index(outage)] = replace(outage, remedy=NO_REMEDY, alternative=retire)
     # The keys of a held scope may lack the configuration, and so do not show the failsafe mode.
     may_be_failsafe = scope.is_failsafe or scope.prefix in view.reading.held
-    may_run = scope.has_pause or (leaders.is_cut_off(scope, view) and may_be_failsafe)
+    is_kept = scope.has_pause and not cures.is_down_in_pause(Servers(scope, view))
+    may_run = is_kept or (leaders.is_cut_off(scope, view) and may_be_failsafe)
     has_primary = None if outage and may_run else not outage
     return replace(row, findings=tuple(found), has_primary=has_primary)
 

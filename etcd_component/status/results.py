@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from enum import IntEnum, StrEnum
 
 from etcd_component.advice.message import with_fix
-from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Manual, Remedy, Step
+from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Command, Edit, Manual, Remedy, Step
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import quorum
@@ -422,6 +422,8 @@ class PostgresReport:
     reading: ScopesReading
     rows: tuple[ScopeRow, ...]
     findings: tuple[StatusFinding, ...]
+    first: StatusFinding | None = None
+    """The finding to act on first; None if there is none, or if the fix for etcd solves it."""
 
     @property
     def has_problems(self) -> bool:
@@ -429,14 +431,15 @@ class PostgresReport:
         return any(not each.note for each in self.findings)
 
     @property
-    def first(self) -> StatusFinding | None:
-        """The problem to fix first; None if there is none, or if the fix for etcd solves it."""
-        return next((each for each in self.findings[:1] if each.own_steps and not each.note), None)
-
-    @property
     def fix(self) -> tuple[Step, ...]:
         """The steps to take now, in order."""
         return self.first.own_steps if self.first else ()
+
+    @property
+    def alternative(self) -> tuple[Step, ...]:
+        """The commands that are left if the fix is impossible. They may lose commits."""
+        steps = self.first.alternative.steps if self.first else ()
+        return tuple(each for each in steps if isinstance(each, Command) and each.server)
 
 
 @dataclass(frozen=True, slots=True)

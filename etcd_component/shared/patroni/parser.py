@@ -5,6 +5,7 @@ A value may hold a password or junk, so only names, states and numbers are taken
 
 from __future__ import annotations
 
+import json
 import re
 from collections import Counter
 from typing import TYPE_CHECKING, Any
@@ -88,6 +89,7 @@ def _scope(
     roster = [*failsafe] if is_failsafe else []
     synchronous = f"{sync.get('leader') or ''},{sync.get('sync_standby') or ''}".split(",")
     mode, is_standby = config.get("synchronous_mode"), _has_source(config.get("standby_cluster"))
+    timeline, promoted = _last_promotion(keys.get("history", ""))
     return Scope(
         prefix,
         api,
@@ -108,7 +110,50 @@ def _scope(
         ttl=parse_positive(config.get("ttl"), Scope.ttl),
         loop_wait=parse_positive(config.get("loop_wait"), Scope.loop_wait),
         retry_timeout=parse_positive(config.get("retry_timeout"), Scope.retry_timeout),
+        timeline=timeline,
+        promoted=promoted,
+        position=_integer(status.get("optime", keys.get("optime/leader")), 0),
+        maximum_lag=_integer(config.get("maximum_lag_on_failover"), Scope.maximum_lag),
     )
+
+
+def _last_promotion(history: str) -> tuple[int, str]:
+    """Return the current timeline and the member that began it.
+
+    Each line has the timeline that ended, a position, a reason, and perhaps a time and a name.
+    """
+    try:
+        lines = json.loads(history or "[]")
+    except (ValueError, RecursionError):
+        return 0, ""
+    if lines == []:
+        return 1, ""
+    last = lines[-1] if isinstance(lines, list) else None
+    if not (isinstance(last, list) and last and (ended := parse_positive(last[0], 0))):
+        return 0, ""
+    return ended + 1, _text_if_matching(r"[\w.-]{1,253}", last[4] if last[4:] else None)
+
+
+def _integer(value: object, default: int) -> int:
+    return int(_text_if_matching("-?[0-9]{1,20}", value) or default)
+
+
+def _is_streaming(data: Mapping[str, Any]) -> bool | None:
+    """Return whether a member streams; None before Patroni 3.1, which may not publish that."""
+    if "replication_state" in data:
+        return bool(data["replication_state"] == "streaming")
+    release = re.match(r"([0-9]{1,4})\.([0-9]{1,4})", str(data.get("version")))
+    is_told = release and (int(release[1]), int(release[2])) >= (3, 1) and "xlog_location" in data
+    return False if is_told else None
+
+
+def _is_barred(tags: object) -> bool:
+    """Return whether tags forbid a failover (`patroni/tags.py`)."""
+    if not isinstance(tags, dict):
+        return False
+    if tags.get("nofailover") is not None:
+        return bool(tags["nofailover"])
+    return _integer(tags.get("failover_priority"), 1) <= 0
 
 
 def _server(name: str, data: Mapping[str, Any], lease: int, revision: int) -> Server:
@@ -125,6 +170,9 @@ def _server(name: str, data: Mapping[str, Any], lease: int, revision: int) -> Se
         hosts=tuple(dict.fromkeys(filter(None, hosts))),
         lease=lease,
         revision=revision,
+        position=_integer(data.get("xlog_location"), 0),
+        is_streaming=_is_streaming(data),
+        is_barred=_is_barred(data.get("tags")),
     )
 
 

@@ -50,6 +50,22 @@ class Server:
     A high age proves that Patroni has missed a renewal. A low age proves nothing, because a new
     leader of etcd refreshes all leases.
     """
+    position: int = 0
+    """The end of the WAL that it has written or received, in bytes; 0 if unknown."""
+    is_streaming: bool | None = None
+    """Whether it streams WAL; None if its key cannot tell."""
+    is_barred: bool = False
+    """Whether its tags forbid a failover to it."""
+
+    @property
+    def was_primary(self) -> bool:
+        """Whether its PostgreSQL does not run, and would start as a primary."""
+        return not self.is_running and (self.is_primary or self.role == "demoted")
+
+    @property
+    def has_data(self) -> bool:
+        """Whether its data directory holds a database."""
+        return self.role != "uninitialized"
 
 
 @dataclass(frozen=True)
@@ -82,6 +98,14 @@ class Scope:
     retry_timeout: int = 10
     is_failsafe: bool = False
     is_synchronous: bool = False
+    timeline: int = 1
+    """The timeline that the key `history` leads to; 0 if that key is not understood."""
+    promoted: str = ""
+    """The member that began that timeline; empty if `history` names none."""
+    position: int = 0
+    """The last position that a leader has published, in bytes; 0 if unknown."""
+    maximum_lag: int = 1048576
+    """The setting `maximum_lag_on_failover`, in bytes."""
 
     @property
     def known(self) -> set[str]:
@@ -134,6 +158,11 @@ class Scope:
         if self.is_paused is None:
             return not self.unpaused and any(each.is_paused for each in self.servers)
         return self.is_paused and not self.unpaused
+
+    def is_in_sync(self, server: Server) -> bool:
+        """Return whether the synchronous mode, if it is on, lets a member be promoted."""
+        is_limited = self.is_synchronous and self.synchronous
+        return not is_limited or slot_name(server.name) in self.synchronous
 
     def renewal_seconds(self, server: Server) -> int:
         """Return the longest time between two renewals of a healthy member.

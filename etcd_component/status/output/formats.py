@@ -131,7 +131,12 @@ def _fix_lines(report: Report, layout: TextLayout) -> Iterator[str]:
         yield from fix_text.lines(fix.steps_for(side, report), report.cluster, layout, title)
     # The steps for a rejected login may already stand before a defragmentation.
     if report.postgres and not (report.postgres.fix and report.postgres.fix[0] in steps):
-        yield from fix_text.lines(report.postgres.fix, report.cluster, layout, "Fix for PostgreSQL")
+        found, title = report.postgres, "Fix for PostgreSQL"
+        if found.first and found.first.note:
+            title += ", once the pause is no longer needed"
+        yield from fix_text.lines(found.fix, report.cluster, layout, title)
+        title = "Only if that is impossible, and at the risk of losing commits"
+        yield from fix_text.lines(found.alternative, report.cluster, layout, title)
 
 
 def verdict(report: Report) -> str:
@@ -308,6 +313,7 @@ def _postgres_json(report: Report) -> dict[str, Any]:
         "scopes": [postgres.scope_json(row) for row in found.rows],
         "findings": [_finding_json(each, report.cluster.terms, "scope") for each in found.findings],
         "fix": [_step_json(step) for step in found.fix],
+        "alternative": [_step_json(step) for step in found.alternative],
     }
     return {"postgres": document}
 

@@ -54,7 +54,10 @@ def lines(report: PostgresReport, layout: TextLayout, *, all_scopes: bool) -> It
         yield ""
     for first, *others in groups:
         # Omit the first finding's remedy, because the closing "Fix" prints it.
-        line = replace(first, remedy=NO_REMEDY).line if first is report.first else first.line
+        line = first.line
+        if first is report.first:
+            alternative = NO_REMEDY if report.alternative else first.alternative
+            line = replace(first, remedy=NO_REMEDY, alternative=alternative).line
         yield from layout.wrap("- " if first.note else "! ", line)
         if others:
             names = some_of([each.member for each in others])

@@ -1,9 +1,9 @@
-"""The findings on a scope whose election a restore holds."""
+"""The findings on a scope whose election a restore blocks."""
 
 from collections.abc import Iterator
 
 from etcd_component.advice.database_servers import FIND_CONFIGURATION
-from etcd_component.advice.remedy import Action, Remedy, by_hand
+from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, by_hand
 from etcd_component.shared.diagnosis.finding_type import (
     FindingType,
     Section,
@@ -12,9 +12,12 @@ from etcd_component.shared.diagnosis.finding_type import (
     Urgency,
 )
 from etcd_component.shared.patroni.election_hold import HOW_TO_END
-from etcd_component.shared.patroni.scope import Scope
+from etcd_component.shared.patroni.scope import Scope, Server
+from etcd_component.status.findings.postgres import cures
+from etcd_component.status.findings.postgres.servers import Servers
 from etcd_component.status.findings.postgres.view import PostgresView, is_plain
 from etcd_component.status.results import StatusFinding
+from etcd_component.text.words import join_words, some_of
 
 ELECTION_HELD = FindingType(
     "scope-election-held",
@@ -35,19 +38,44 @@ MAY_BE_NEW = FindingType(
 
 
 def hold_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
-    """Report a held election, with the commands that end it."""
+    """Report a blocked election, with the position of each member and the way to end it."""
     if scope.prefix not in view.reading.held:
         return
+    servers = Servers(scope, view)
+    cure = cures.Cure(NO_REMEDY) if view.etcd.raised else cures.cure_block(servers)
+    cure = cure or _explain_choice(servers)
+    sentences = (
+        "its election is blocked since a restore, so that no lagging replica becomes the primary",
+        "Meanwhile `/replica?lag=` answers 503, so a load balancer may drop all replicas",
+        join_words(map(_describe_position, servers.members)),
+        cure.cause and f"No leader is named yet: {cure.cause}",
+    )
+    yield StatusFinding(
+        ELECTION_HELD,
+        ". ".join(filter(None, sentences)),
+        cure.remedy,
+        scope.name,
+        note=scope.prefix in view.unused_prefixes,
+        alternative=cure.alternative,
+    )
+
+
+def _describe_position(member: Server) -> str:
+    if not (member.is_running and member.position):
+        return f"{member.name} is {member.state or 'in an unknown state'}"
+    high, low = divmod(member.position, 2**32)
+    return f"{member.name} is on timeline {member.timeline or 'unknown'} at {high:X}/{low:X}"
+
+
+def _explain_choice(servers: Servers) -> cures.Cure:
+    """Leave the choice to the reader, who alone knows all servers."""
+    scope, view = servers.scope, servers.view
+    cause = some_of(each.reason for each in servers.absent)
+    cause = cause or "without a look at `hosts`, whether a server is missing is unknown"
     is_group = view.needed_prefix(scope) != scope.prefix
     steps = HOW_TO_END.format(group=f" --group {scope.prefix.split('/')[-2]}" if is_group else "")
     prepare = f"on a database server, begin as root with `{FIND_CONFIGURATION}`"
-    yield StatusFinding(
-        ELECTION_HELD,
-        "its election is held since a restore, so that no lagging replica becomes the primary",
-        by_hand(Action.DECIDE, f"{prepare}; then {steps}"),
-        scope.name,
-        note=scope.prefix in view.unused_prefixes,
-    )
+    return cures.Cure(by_hand(Action.DECIDE, f"{prepare}; then {steps}"), cause)
 
 
 def new_scope_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:

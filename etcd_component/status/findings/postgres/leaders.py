@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.advice import database_servers
 from etcd_component.advice.clients import FIXED_PATRONI
-from etcd_component.advice.remedy import Action, Manual, Remedy, by_hand
+from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import lists_members_without_login
 from etcd_component.shared.diagnosis.finding_type import (
@@ -16,6 +16,8 @@ from etcd_component.shared.diagnosis.finding_type import (
 )
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
+from etcd_component.status.findings.postgres import cures
+from etcd_component.status.findings.postgres.servers import Servers
 from etcd_component.status.findings.postgres.view import PostgresView, is_plain
 from etcd_component.status.results import StatusFinding
 from etcd_component.text.words import join_words, some_of
@@ -67,6 +69,12 @@ PAUSED = FindingType(
     "Patroni does no failover.",
     severity=Severity.NOTE,
 )
+NO_FAILOVER = FindingType(
+    "scope-no-failover",
+    Section.POSTGRES,
+    "By their last reports, no replica streams and could take over from the primary.",
+    severity=Severity.NOTE,
+)
 
 CUT_OFF = frozenset({SILENT, NO_MEMBERS, LEADER_SILENT})
 """The findings that mean that Patroni does not reach etcd, so its keys may be outdated."""
@@ -86,13 +94,37 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]
         yield StatusFinding(TWO_PRIMARIES, problem, remedy, scope.name, is_critical=True)
     if outage := _find_outage(scope, view):
         yield _report_outage(*outage, scope, view)
+    has_leader = bool(scope.leader) and not outage
     if scope.has_pause:
-        # Advise a check before the resume. If Patroni resumes while the primary is cut off, a
-        # replica promotes itself to a second primary.
-        resume = "once `patronictl list` shows every member and the Leader, "
-        resume += view.advise_patronictl(scope, "patronictl resume")
         problem = "it is paused, so Patroni neither demotes nor promotes a server"
-        yield StatusFinding(PAUSED, problem, by_hand(Action.DECIDE, resume), scope.name, note=True)
+        # Without a leader, the finding on the outage says how to go on.
+        remedy = _advise_resume(scope, view) if has_leader else NO_REMEDY
+        yield StatusFinding(PAUSED, problem, remedy, scope.name, note=True)
+    elif has_leader and (obstacles := _failover_obstacles(scope)):
+        problem = f"no replica could take over without a loss: {some_of(obstacles)}"
+        look = by_hand(Action.LOOK, "if this note stays, read the logs of PostgreSQL there")
+        yield StatusFinding(NO_FAILOVER, problem, look, scope.name, note=True)
+
+
+def _advise_resume(scope: Scope, view: PostgresView) -> Remedy:
+    if steps := cures.end_pause(Servers(scope, view)):
+        return Remedy("once the pause is no longer needed, {steps}", steps=steps)
+    # Advise a check before the resume. If Patroni resumes while the primary is cut off, a replica
+    # promotes itself to a second primary.
+    resume = "once `patronictl list` shows every member and the Leader, "
+    return by_hand(Action.DECIDE, resume + view.advise_patronictl(scope, "patronictl resume"))
+
+
+def _failover_obstacles(scope: Scope) -> list[str]:
+    """Return why each replica could not take over; empty if one could, or if there is none."""
+    obstacles = [
+        f"{each.name} does not stream"
+        if each.is_streaming is False or not each.is_running
+        else cures.takeover_obstacle(each, scope)
+        for each in scope.servers
+        if each.name != scope.leader and not each.is_primary
+    ]
+    return obstacles if all(obstacles) else []
 
 
 def is_cut_off(scope: Scope, view: PostgresView) -> bool:
@@ -112,19 +144,36 @@ def has_no_client(scope: Scope, view: PostgresView) -> bool:
 def _report_outage(
     kind: FindingType, problem: str, scope: Scope, view: PostgresView
 ) -> StatusFinding:
-    remedy = by_hand(Action.LOOK, _where_to_look(kind, scope, view))
-    if kind in CUT_OFF and has_no_client(scope, view):
-        remedy = _advise_on_prefix(scope, view)
-    elif kind in CUT_OFF:
-        revive = Manual(Action.LOOK, database_servers.IF_SILENT)
-        remedy = Remedy("{look}; {revive}", look=remedy, revive=revive)
-    if kind is not NO_MEMBERS:
-        return StatusFinding(kind, problem, remedy, scope.name)
-    if running := [at for at, each in view.running_patronis if each.prefix == scope.prefix]:
+    cure = _find_cure(kind, scope, view) or cures.Cure(_advise_without_cure(kind, scope, view))
+    alternative = cure.alternative
+    running = [at for at, each in view.running_patronis if each.prefix == scope.prefix]
+    if kind is NO_MEMBERS and running:
         problem += f", although Patroni runs on {some_of(running)}"
-        return StatusFinding(kind, problem, remedy, scope.name)
-    retire = _advise_on_retirement(scope, view)
-    return StatusFinding(kind, problem, remedy, scope.name, alternative=retire)
+    elif kind is NO_MEMBERS:
+        alternative = alternative or _advise_on_retirement(scope, view)
+    if cure.cause:
+        problem += f": {cure.cause}"
+    return StatusFinding(kind, problem, cure.remedy, scope.name, alternative=alternative)
+
+
+def _advise_without_cure(kind: FindingType, scope: Scope, view: PostgresView) -> Remedy:
+    look = by_hand(Action.LOOK, _where_to_look(kind, scope, view))
+    if kind not in CUT_OFF:
+        return look
+    if has_no_client(scope, view):
+        return _advise_on_prefix(scope, view)
+    revive = Manual(Action.LOOK, database_servers.IF_SILENT)
+    return Remedy("{look}; {revive}", look=look, revive=revive)
+
+
+def _find_cure(kind: FindingType, scope: Scope, view: PostgresView) -> cures.Cure | None:
+    """Return the cure that the keys and the servers show, unless etcd would not store its keys."""
+    if view.etcd.raised or (kind in CUT_OFF and has_no_client(scope, view)):
+        return None
+    if kind in {SILENT, NO_MEMBERS}:
+        return cures.cure_silence(Servers(scope, view))
+    has_database = kind is NO_LEADER and scope.system_id
+    return cures.cure_no_leader(Servers(scope, view)) if has_database else None
 
 
 def _advise_on_prefix(scope: Scope, view: PostgresView) -> Remedy:

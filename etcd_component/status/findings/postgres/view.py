@@ -16,6 +16,9 @@ from etcd_component.status.findings.operations.restores import TWO_CLUSTERS
 from etcd_component.status.results import Observation, Report
 from etcd_component.status.triage.fix import make_runnable
 
+_ELECTION_SECONDS = 3
+"""The time from etcd's start to its first leader, which begins the leases."""
+
 
 @dataclass(frozen=True)
 class PostgresView:
@@ -73,6 +76,19 @@ class PostgresView:
         texts = [each.configuration for each in self.observation.inspected.values()]
         texts += [each.files.settings for each in self.etcd.cluster.members if each.files]
         return max((as_number(value_in(text, "election-timeout")) for text in texts), default=0)
+
+    def has_served_for(self, seconds: int) -> bool:
+        """Return whether a quorum of the voters has run for longer than this.
+
+        A restore and a power outage restart etcd, which gives each key a new lease. Until that
+        lease has ended, a key may describe a server that is down.
+        """
+        serving = 0
+        for row in self.etcd.rows:
+            now = (row.facts and row.facts.readings.clock.read) or self.observation.agreed_time
+            if row.observed.is_voter and row.observed.started:
+                serving += now - row.observed.started > seconds + _ELECTION_SECONDS
+        return serving >= self.etcd.quorum
 
     def clients(self, prefix: str) -> tuple[str, ...]:
         """Return the declared clients of a scope, the one with the narrowest prefix first."""

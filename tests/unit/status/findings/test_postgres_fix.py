@@ -1,0 +1,302 @@
+"""The Fix for PostgreSQL in disasters, from Patroni's keys and the answers of its servers."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.advice.database_servers import FIND_CONFIGURATION
+from etcd_component.advice.remedy import Action, Command
+from etcd_component.shared.access.permissions import RangePermission
+from etcd_component.shared.patroni.reader import read
+from etcd_component.shared.protocol.delivery import DeliveryReport
+from etcd_component.status.analysis import analyze
+from etcd_component.status.collect.access import UsersAndRoles
+from etcd_component.status.output import formats
+from etcd_component.status.postgres import _choose_first, with_postgres
+from tests.support.clusters.status_json import violations
+from tests.unit.shared.patroni.patroni_store import Store
+from tests.unit.status.client_servers import FILE, PREFIX, server, with_hosted_client
+from tests.unit.status.observations import off, plain_certificates, with_nospace, with_status
+
+__all__ = ["plain_certificates"]
+
+UP, STOPPED, DEAD = "up", "stopped", "dead"
+END, LIMIT = 0x5000000, 2**20
+PAUSE = {"config": {"ttl": 30, "pause": True}}
+STANDBY = {"config": {"ttl": 30, "pause": True, "standby_cluster": {"host": "elsewhere"}}}
+BLOCK = {"status": {"optime": 2**63 - 1}}
+LEADS = {"leader": "db-1"}
+DEMOTED = {"role": "demoted", "state": "stopped"}
+DOWN = {"role": "replica", "state": "stopped"}
+PRIMARY = {"role": "primary", "state": "running", "timeline": 1, "xlog_location": END}
+RIGHTS = frozenset({RangePermission("readwrite", PREFIX, "/pg/main0")})
+ACCESS = UsersAndRoles({"pg": frozenset({"pg"})}, {"pg": RIGHTS})
+START, RESUME = "systemctl start patroni.service", "resume main --wait"
+
+
+def replica(lag=0, **fields):
+    return PRIMARY | {"role": "replica", "xlog_location": END - lag} | fields
+
+
+def history(*names):
+    return {"history": [[n, n, "no target", "today", name] for n, name in enumerate(names, 1)]}
+
+
+def restart(number):
+    return number, f"restart main db-{number} --force"
+
+
+def failover(number):
+    return number, f"failover main --candidate db-{number} --force"
+
+
+def answer(number, state):
+    if state == DEAD:
+        return DeliveryReport("pg", "timed out", has_answered=False)
+    return server(name=f"db-{number}", scope="main", is_running=state == UP)
+
+
+@pytest.fixture
+def status(well):
+    """Each member is the value of its key, or None. `hosts` has the state of each server."""
+
+    def report(members, keys=(), hosts=(UP, UP), uptime=600, etcd=lambda seen: seen):
+        values = {"config": {"ttl": 30}, "status": {"optime": END}, **dict(keys)}
+        values["initialize"] = "7589012345678901234"
+        for n, member in enumerate(members, 1):
+            if member:
+                url = f"http://10.0.1.{n}:8008/patroni"
+                values[f"members/db-{n}"] = {"api_url": url, "version": "4.1.5", **member}
+        texts = {k: v if isinstance(v, str) else json.dumps(v) for k, v in values.items() if v}
+        reading = read(Store({PREFIX + k: v for k, v in texts.items()}), [PREFIX], leases=False)
+        seen = with_hosted_client(replace(well, cluster=replace(well.cluster, access=ACCESS)))
+        answers = {f"10.0.1.{n}": answer(n, each) for n, each in enumerate(hosts, 1)}
+        seen = replace(seen, servers={"pg": answers} if hosts else {})
+        for seq in (1, 2, 3):
+            seen = with_status(seen, seq, started=seen.time - uptime)
+        return with_postgres(analyze(seen := etcd(seen)), seen, reading, "prod")
+
+    return report
+
+
+def short(steps):
+    """Return the number of the server and the gist of each step that a program can take."""
+    return [
+        (int(step.server[-1]), step.line.removeprefix(f"patronictl -c {FILE} "))
+        if isinstance(step, Command)
+        else (int(step.server[-1]), "boot")
+        for step in steps
+        if isinstance(step, Command) or step.action is Action.START_MACHINE
+    ]
+
+
+def fix(report):
+    return short(report.postgres.fix)
+
+
+def words(report):
+    print(printed := formats.as_text([report], width=100, colour=False))
+    return " ".join(printed.split())
+
+
+@pytest.mark.parametrize(
+    ("members", "keys", "hosts", "number"),
+    [
+        ((DEMOTED, DOWN), {}, (UP, UP), 1),
+        ((DOWN, DEMOTED), {}, (UP, UP), 2),
+        ((DEMOTED, None), {}, (UP, DEAD), 1),
+        ((DOWN | {"role": "primary"}, replica()), {}, (UP, UP), 1),
+        ((DEMOTED, DEMOTED), history("db-2"), (UP, UP), 2),
+        ((DEMOTED, DEMOTED), history("db-2", "db-1"), (UP, UP), 1),
+    ],
+)
+def test_after_a_power_outage_in_a_pause_the_last_primary_is_restarted(
+    status, members, keys, hosts, number
+):
+    report = status(members, PAUSE | keys, hosts)
+    assert fix(report) == [restart(number)]
+    assert "PostgreSQL: NO PRIMARY" in words(report)
+
+
+@pytest.mark.parametrize(
+    ("members", "keys", "hosts"),
+    [
+        ((DEMOTED, DEMOTED), {}, (UP, UP)),
+        ((DEMOTED, DOWN), {"history": [[1, 1, "no target", "today"]]}, (UP, UP)),
+        ((DEMOTED, DOWN), {"history": "junk"}, (UP, UP)),
+        ((DEMOTED, DOWN), history("db-2"), (UP, UP)),
+        ((DEMOTED, None), history("db-2"), ()),
+        ((DEMOTED, replica(timeline=2)), {}, (UP, UP)),
+        ((DEMOTED, replica(timeline=3)), history("db-1"), (UP, UP)),
+        ((DEMOTED, DOWN), BLOCK | history("db-1"), (UP, UP)),
+        ((DEMOTED | {"pause": True}, DOWN | {"pause": True}), {"config": None}, (UP, UP)),
+        ((DOWN, None), {}, ()),
+    ],
+)
+def test_without_proof_of_the_last_primary_no_server_is_named(status, members, keys, hosts):
+    report = status(members, PAUSE | keys, hosts)
+    assert fix(report) == short(report.postgres.alternative) == []
+    assert "pg_controldata" in words(report)
+
+
+@pytest.mark.parametrize(("state", "step"), [(DEAD, "boot"), (STOPPED, START)])
+def test_a_stale_former_primary_waits_for_its_missing_successor(status, state, step):
+    report = status((DEMOTED, None), PAUSE | history("db-2"), (UP, state))
+    assert (fix(report), report.postgres.alternative) == ([(2, step)], ())
+    assert "PRIMARY UNCERTAIN" in words(report)
+    assert "pg_controldata" in words(report)
+
+
+def test_on_timeline_1_a_server_that_is_up_is_listed_before_any_is_named(status):
+    assert fix(status((DEMOTED, None), PAUSE, (UP, STOPPED))) == [(2, START)]
+    assert fix(status((DEMOTED, None), PAUSE)) == []
+
+
+def test_a_leader_on_an_outdated_timeline_is_not_resumed(status):
+    assert fix(status((PRIMARY, DEMOTED), PAUSE | LEADS | history("db-2"))) == []
+    assert fix(status((PRIMARY, replica(timeline=2)), PAUSE | LEADS)) == []
+
+
+def test_a_scope_that_only_has_to_wait_delays_no_other(status):
+    waiting, curable = (status((each, DOWN), PAUSE).postgres for each in (PRIMARY, DEMOTED))
+    other = replace(curable.first, member="other")
+    assert _choose_first([*waiting.findings, other]) is other
+    assert _choose_first([*waiting.findings, curable.first]) is None
+
+
+@pytest.mark.parametrize("first", [PRIMARY, DEMOTED | {"state": "starting"}])
+def test_nothing_is_restarted_while_a_primary_runs_or_starts(status, first):
+    assert status((first, DEMOTED), PAUSE | history("db-2")).postgres.fix == ()
+
+
+def test_paused_replicas_are_started_and_then_left_to_elect(status):
+    assert fix(status((DOWN, replica()), PAUSE)) == [restart(1)]
+    assert fix(status((replica(), replica()), PAUSE)) == [(1, RESUME)]
+    assert fix(status((replica(), None), PAUSE, (UP, DEAD))) == [(2, "boot")]
+
+
+def test_without_hosts_the_command_finds_the_configuration(status):
+    (step,) = status((DEMOTED, DOWN), PAUSE, ()).postgres.fix
+    line = f"{FIND_CONFIGURATION}; patronictl restart main db-1 --force"
+    assert step == Command(line, server="10.0.1.1")
+
+
+def test_a_pause_that_may_end_is_the_fix_but_no_problem(status):
+    report = status((PRIMARY, DOWN), PAUSE | LEADS)
+    assert fix(report) == [(1, RESUME)]
+    assert report.exit_status(fail_on_postgres=True) == 0
+    assert "once the pause is no longer needed: run this as root on the database" in words(report)
+    assert fix(status((PRIMARY, None), PAUSE | LEADS, (UP, STOPPED))) == [(2, START)]
+
+
+@pytest.mark.parametrize(
+    "doubt",
+    [
+        {"uptime": 29},
+        {"hosts": (DEAD, UP)},
+        {"hosts": (STOPPED, UP)},
+        {"etcd": with_nospace},
+        {"etcd": lambda seen: off(seen, 3)},
+    ],
+)
+def test_no_resume_is_advised_while_the_leaders_key_may_be_a_leftover_or_etcd_ails(status, doubt):
+    assert RESUME not in str(status((PRIMARY, replica()), PAUSE | LEADS, **doubt).postgres.fix)
+
+
+def test_a_paused_standby_cluster_resumes_once_all_members_are_listed(status):
+    assert fix(status((replica(), replica()), STANDBY)) == [(1, RESUME)]
+    assert fix(status((replica(), None), STANDBY, (UP, DEAD))) == [(2, "boot")]
+    assert fix(status((replica(), None), STANDBY, ())) == []
+    roster = {"status": {"optime": END, "retain_slots": ["db_1", "db_2"]}}
+    assert fix(status((replica(), None), STANDBY | roster, ())) == []
+    assert RESUME in str(status((replica(), replica()), STANDBY | roster, ()).postgres.fix)
+
+
+@pytest.mark.parametrize("keys", [BLOCK, BLOCK | PAUSE])
+def test_a_blocked_election_goes_to_the_member_that_is_furthest_ahead(status, keys):
+    report = status((replica(64), replica()), keys)
+    assert fix(report) == [failover(2)]
+    for said in ("db-1 is on timeline 1 at 0/4FFFFC0", "at 0/5000000", "`/replica?lag=` answers"):
+        assert said in words(report)
+    assert fix(status((replica(64, timeline=2), replica()), keys)) == [failover(1)]
+
+
+@pytest.mark.parametrize(
+    ("members", "changes", "steps", "said"),
+    [
+        ((replica(64), None), {"hosts": (UP, DEAD)}, [(2, "boot")], "10.0.1.2 does not answer"),
+        ((replica(), replica()), {"hosts": (UP, DEAD)}, [(2, "boot")], "does not answer"),
+        ((replica(64), None), {"hosts": (UP, STOPPED)}, [(2, START)], "stopped on 10.0.1.2"),
+        ((replica(64), None), {}, [], "10.0.1.2 has no member key"),
+        ((replica(64), DOWN), {}, [], "db-2 is stopped"),
+        ((replica(64), PRIMARY), {}, [], "runs as the primary"),
+        ((replica(64), replica(timeline=0)), {}, [], "db-2"),
+        ((replica(64), replica(tags={"nofailover": True})), {}, [], "nofailover"),
+        ((replica(64), replica()), {"uptime": 30}, [], "30 s"),
+        ((replica(64), replica()), {"hosts": ()}, [], "whether a server is missing is unknown"),
+    ],
+)
+def test_a_blocked_election_names_no_leader_while_a_server_may_be_ahead(
+    status, members, changes, steps, said
+):
+    report = status(members, BLOCK, **changes)
+    assert fix(report) == steps
+    assert said in words(report)
+
+
+def test_a_failover_that_may_lose_commits_is_only_an_alternative(status):
+    for keys in (BLOCK, {}):
+        report = status((None, replica(LIMIT + 1)), keys, (DEAD, UP))
+        assert (fix(report), short(report.postgres.alternative)) == ([(1, "boot")], [failover(2)])
+        assert (
+            words(report).partition("Only if")[2].startswith(" that is impossible, and at the risk")
+        )
+        document = formats.as_json("prod", [report])
+        assert violations(document) == []
+        assert document["clusters"][0]["postgres"]["fix"][0]["server"] == "10.0.1.1"
+    assert not status((None, replica(LIMIT + 1)), {}, (STOPPED, UP)).postgres.alternative
+
+
+def test_replicas_that_cannot_take_over_are_the_cause_of_no_primary(status):
+    report = status((None, replica(LIMIT + 1)), {}, (STOPPED, UP))
+    assert fix(report) == [(1, START)]
+    assert "no replica can take over: db-2 lags by" in words(report)
+    assert status((None, replica(LIMIT)), {}, (DEAD, UP)).postgres.fix == ()
+
+
+@pytest.mark.parametrize(
+    ("others", "is_noted"),
+    [
+        ((replica(LIMIT, replication_state="streaming"),), False),
+        ((replica(LIMIT + 1, replication_state="streaming"),), True),
+        ((replica(),), True),
+        ((replica(version="3.0.2"),), False),
+        ((DOWN,), True),
+        ((DOWN, replica(replication_state="streaming")), False),
+        ((), False),
+    ],
+)
+def test_a_scope_that_could_not_fail_over_gets_a_note(status, others, is_noted):
+    report = status((PRIMARY, *others), LEADS, ())
+    assert ("scope-no-failover" in [each.key for each in report.postgres.findings]) is is_noted
+    assert (report.exit_status(), report.postgres.fix[:is_noted]) == (0, ())
+
+
+def test_no_stopped_replica_is_started_before_the_last_primary(status):
+    nobody, pause = (None, None), "edit-config main --force --quiet -s pause=true"
+    assert fix(status(nobody, history("db-2"), (STOPPED, STOPPED))) == [(2, START)]
+    assert fix(status(nobody, history("db-2"), (STOPPED, DEAD))) == [(2, "boot")]
+    found = status(nobody, {}, (STOPPED, DEAD)).postgres
+    assert (short(found.fix), short(found.alternative)) == ([(2, "boot")], [(1, START)])
+    assert fix(status(nobody, {}, (STOPPED, UP))) == []
+    assert fix(status(nobody, history("db-9"), (STOPPED, STOPPED))) == []
+    lagging = (None, None, replica(LIMIT + 1))
+    assert fix(status(lagging, history("db-2"), (STOPPED, STOPPED, UP))) == [(2, START)]
+    assert fix(status(nobody, {}, (STOPPED, STOPPED))) == [(1, pause), (1, START), (2, START)]
+    assert fix(status(nobody, PAUSE, (STOPPED, STOPPED))) == [(1, START), (2, START)]
+
+
+def test_no_command_is_advised_that_etcd_cannot_store(status):
+    for keys, members in ((PAUSE, (DEMOTED, DOWN)), (BLOCK, (replica(), replica()))):
+        assert status(members, keys, etcd=with_nospace).postgres.fix == ()
