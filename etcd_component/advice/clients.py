@@ -74,6 +74,8 @@ class ClientStep(NamedTuple):
 
     For a client with `hosts`, an update writes the files on those machines.
     """
+    resumes: bool = False
+    """Whether the step ends a pause, and so applies only if one is in force or is advised."""
 
     def __str__(self) -> str:
         return Text("{who}: {what}.", who=_NAMES[self.who], what=self.what)
@@ -97,8 +99,10 @@ def _by_hand(who: str, what: str, *, pauses: bool = False) -> ClientStep:
 
 
 _PAUSE = f"run `patronictl pause --wait` {EACH_GROUP}"
-_RESUME = (
-    f"wait until `patronictl list` shows the Leader, then run `patronictl resume` {EACH_GROUP}"
+_RESUME = ClientStep(
+    PATRONI,
+    f"wait until `patronictl list` shows the Leader, then run `patronictl resume` {EACH_GROUP}",
+    resumes=True,
 )
 _RESTART_PATRONI = advise_activation("restart")
 _RESTART_VIP_MANAGER = _by_hand(VIP_MANAGER, f"restart it with its new files, but {AFTER_LEADER}")
@@ -173,7 +177,7 @@ AUTHENTICATION = Need(
         ClientStep(PATRONI, _PAUSE, pauses=True),
         _by_hand(ALL, "give them a user and its password, or they are cut off"),
     ),
-    afterwards=(ClientStep(PATRONI, f"{_RESTART_PATRONI}, {_RESUME}"),),
+    afterwards=(ClientStep(PATRONI, _RESTART_PATRONI), _RESUME),
     interrupts=True,
 )
 SOME_ENDPOINTS = Need(
@@ -195,10 +199,8 @@ ALL_ENDPOINTS = Need(
     before=(ClientStep(PATRONI, f"{_PAUSE}, or it may demote its primary", pauses=True),),
     afterwards=(
         _by_hand(ALL, "give them the new endpoints, without which they cannot reach etcd"),
-        ClientStep(
-            PATRONI,
-            f"{_RESTART_PATRONI}, on the primary first, {_RESUME}",
-        ),
+        ClientStep(PATRONI, f"{_RESTART_PATRONI}, on the primary first"),
+        _RESUME,
         _by_hand(
             VIP_MANAGER,
             f"restart it with its new files, but {AFTER_LEADER}. Until then the address"
@@ -214,7 +216,8 @@ RESTORE = Need(
     before=(
         ClientStep(
             PATRONI,
-            f"{_PAUSE} if etcd still takes writes, or a long outage demotes the primary",
+            f"{_PAUSE} if etcd still takes writes, or a long outage demotes the primary. The update"
+            " ends by saying when to resume",
             pauses=True,
         ),
     ),
@@ -230,11 +233,6 @@ RESTORE = Need(
             " caches are newer than the data",
         ),
         ClientStep(GENERIC, "they must log in again, read their keys again and start new watches"),
-        ClientStep(
-            PATRONI,
-            f"if you paused it, run `patronictl resume` {EACH_GROUP} once `patronictl list` shows"
-            " every member and the Leader; schedule any switchover again",
-        ),
     ),
     interrupts=True,
 )

@@ -19,6 +19,8 @@ DELIVERED = "delivered"
 """The code of the summary of a delivery to the clients' servers."""
 FAILS_WHEN_APPLIED = "fails-when-applied"
 """The code of a message after which the update fails, although all its changes are made."""
+RECOVERY_OUTCOME = "recovery-outcome"
+"""The code of the message that says whether PostgreSQL has a primary after a recovery."""
 
 
 class Rank(IntEnum):

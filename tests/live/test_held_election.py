@@ -79,18 +79,15 @@ def replace_machine(nodes):
 
 
 def restore(stack):
-    """Apply the edit. Return what the preview and the update print after they name the hold."""
-    previewed, updated = (" ".join(each.text.split()) for each in (stack.save_plan(), stack.up()))
-    return (
-        previewed.partition("THE ELECTION IS HELD in /pg/main/")[2],
-        updated.partition("election is held in /pg/main/")[2],
-    )
+    """Apply the edit, whose preview must name the hold. Return the update's last paragraph."""
+    assert "THE ELECTION IS HELD in /pg/main/" in " ".join(stack.save_plan().text.split())
+    return " ".join(stack.up().text.split()).rpartition("Cluster etcd: PostgreSQL cluster")[2]
 
 
-def assert_named(*texts):
-    for text in texts:
-        assert "`patronictl list`" in text, text
-        assert f"`{FAILOVER}`" in text, text
+def assert_named(outcome):
+    assert "has NO PRIMARY, unless one still runs without etcd: its election is held" in outcome
+    assert "`etcd-cluster status`, and follow its fix." in outcome
+    assert "warning:" not in outcome
 
 
 def assert_all_wait(pair, client):
@@ -103,7 +100,8 @@ def assert_all_wait(pair, client):
 def assert_status_names_the_hold(stack):
     status = read_status(stack.patient)
     assert status.cluster["postgres"]["findings"][0]["key"] == "scope-election-held"
-    assert_named(json.dumps(status.document))
+    for command in ("patronictl list", FAILOVER):
+        assert command in json.dumps(status.document)
 
 
 def name_the_leader(pair, replica):
@@ -147,9 +145,7 @@ def test_no_replica_wins_over_a_demoted_primary_on_a_new_machine(
     stack.edit(etcd_restore={"from": str(tmp_path / "old.db"), "number": 1})
     printed = restore(stack)
     assert_all_wait(pair, connect(stack))
-    assert_named(*printed)
-    # The snapshot has the leader's key.
-    assert "has NO PRIMARY, unless one still runs without etcd: its election is held" in printed[1]
+    assert_named(printed)  # The snapshot has the leader's key.
     assert_status_names_the_hold(stack)
 
     nodes.heal(replica)
@@ -172,7 +168,7 @@ def test_no_replica_wins_over_a_stopped_primary_after_a_destroy(
     (tmp_path / "final.db").write_bytes(base64.b64decode(final))
 
     stack.edit(etcd_restore={"from": str(tmp_path / "final.db"), "number": 1})
-    assert_named(*restore(stack))
+    assert_named(restore(stack))
     assert_status_names_the_hold(stack)
     copy_files(stack, pair, tmp_path / "new")
     pair.run_on(replica, "systemctl start patroni")
@@ -204,7 +200,7 @@ def test_a_failsafe_primary_ends_the_hold_of_a_scope_that_the_backup_lacks(
     with same_primary(pair):
         replace_machine(nodes)
         stack.edit(etcd_restore={"from": str(tmp_path / "old.db"), "number": 1})
-        assert_named(restore(stack)[0])
+        restore(stack)
         pair.eventually("the lock", lambda: primary in client("get", KEY))
         locked = client.json("get", KEY)["kvs"][0]["create_revision"]
         assert str(2**63 - 1) in client("get", "/pg/main/status", f"--rev={locked}")
@@ -254,7 +250,7 @@ def test_no_empty_server_leads_a_scope_that_the_backup_lacks(
 
     for number in (1, 2):
         stack.edit(etcd_restore={"from": str(tmp_path / "old.db"), "number": number})
-        assert_named(restore(stack)[1])
+        assert_named(restore(stack))
         pair.run_on(empty, "systemctl start patroni")
         wait_until_it_asks_for_a_leader(pair, empty)
         assert_status_names_the_hold(stack)
@@ -328,9 +324,8 @@ def test_an_outdated_survivor_beside_a_learner_lets_no_replica_win(
     printed = restore(stack)
     client = connect(stack)
     assert_all_wait(pair, client)
-    assert_named(*printed)
+    assert_named(printed)
     # The snapshot has the leader's key.
-    assert "has NO PRIMARY, unless one still runs without etcd: its election is held" in printed[1]
     assert_status_names_the_hold(stack)
 
     nodes.heal(replica)

@@ -10,6 +10,7 @@ from dataclasses import replace
 from etcd_component.advice.message import (
     DELIVERED,
     FAILS_WHEN_APPLIED,
+    RECOVERY_OUTCOME,
     Message,
     Rank,
     ShownMessages,
@@ -23,7 +24,7 @@ class Messages:
     A preview ends with its notes and warnings. If an update gets a warning that its preview did not
     have, it prints the warning before the next step, because the user may want to interrupt. An
     update's closing lines can be read alone: they repeat each open warning and each remaining task
-    in full, with the worst last.
+    in full, with the worst last. Only the outcome of a recovery follows that.
     """
 
     def __init__(self, shown: ShownMessages, *, is_preview: bool) -> None:
@@ -32,10 +33,14 @@ class Messages:
         self._follows_preview = bool(shown)
         self._messages: list[Message] = []
         self._summaries: list[Message] = []
+        self._recovery_outcomes: list[Message] = []
         self._printed_notes: set[Message] = set()
 
     def add(self, new: Message) -> None:
         """Add a message, and print it now unless it is held for the next step or the end."""
+        if new.code == RECOVERY_OUTCOME:
+            self._recovery_outcomes.append(new)
+            return
         if new.is_summary and (self._is_preview or new.rank is Rank.NOTE):
             self._summaries.insert(self._find_place(new), new)
             self._shown.add(new)
@@ -94,6 +99,7 @@ class Messages:
             self._messages if self._is_preview else self._still_open(has_succeeded=has_succeeded)
         )
         ordered = sorted(_deduplicate(found), key=lambda each: (each.rank, bool(each.afterwards)))
+        ordered += sorted(self._recovery_outcomes, key=lambda each: each.rank)
         for each in ordered:
             self._shown.add(each)
         return "\n".join(map(_format, ordered))
@@ -102,7 +108,8 @@ class Messages:
         """Yield the warnings and tasks that still apply after the update.
 
         If it failed or ended with a warning, include the warnings that a success would have
-        settled, because one of them may explain the trouble.
+        settled, because one of them may explain the trouble. The outcome of a recovery names its
+        own next step, and so brings none of them back.
         """
         # `add` puts an update's summary into `_messages` only if the summary is a warning, as when
         # a PostgreSQL primary has changed. Any summary there thus means that the update did not go

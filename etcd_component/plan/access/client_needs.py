@@ -13,6 +13,7 @@ from etcd_component.model import backup, defrag
 from etcd_component.plan.access.types import ClientNeed
 from etcd_component.plan.delivery import coverage
 from etcd_component.plan.types import ClusterPlan, Mode
+from etcd_component.shared.patroni.scope import ScopesReading
 
 _KINDS = frozenset({table.PATRONI, table.GENERIC})
 """The kinds that an undeclared client may have. Kubernetes can log in only if it is declared."""
@@ -60,6 +61,20 @@ def _takes_access(plan: ClusterPlan, needs: set[table.Need]) -> bool:
         or plan.pki.revocations.added
         or returning
     )
+
+
+def may_have_patroni(plan: ClusterPlan, reading: ScopesReading | None = None) -> bool:
+    """Return whether there is a sign of Patroni, or nothing has looked for one.
+
+    Even former keys show a scope. A restore has searched the members' data and its source.
+    """
+    settings = plan.cluster.settings
+    is_declared = any(each.kind == table.PATRONI for each in settings.clients)
+    if is_declared or settings.pigsty_paths or plan.adoption:
+        return True
+    if reading and (reading.scopes or reading.skipped):
+        return True
+    return bool(plan.restore.known_scopes if plan.restore else not reading or reading.error)
 
 
 def may_have_vip_manager(plan: ClusterPlan) -> bool:

@@ -25,12 +25,13 @@ def build_plan(
 
 def _find_left_behind(previous: ClusterRecord, cluster: Cluster, last: int) -> list[LeftBehind]:
     is_lost = {instance.name: instance.lost for instance in cluster.instances}
+    members = previous.may_miss_restore
     found = [
         LeftBehind(
             member.name, member.address, member.declared_peer_url, member.declared_client_url
         )
         for member in previous.instances.values()
-        if member.is_member
+        if member.name in members
         and is_lost.get(member.name, member.lost)
         and member.joined_with.restored < last
     ]

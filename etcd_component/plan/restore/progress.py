@@ -17,7 +17,7 @@ from etcd_component.state.records.instance import RestoreProgress
 
 def build_plan(previous: ClusterRecord, cluster: Cluster) -> RestorePlan | None:
     """Plan the restore that `etcd_restore` asks for, unless it was done."""
-    wanted, members = cluster.settings.restore, previous.members
+    wanted, members = cluster.settings.restore, previous.may_miss_restore
     # Plan no restore if the state is unavailable. A restore that is done would look pending, and
     # would replace all data a second time.
     if not (wanted and previous.available and wanted.number > previous.restored):

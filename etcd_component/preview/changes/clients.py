@@ -13,6 +13,7 @@ from etcd_component.advice.database_servers import AFTER_LEADER, PREPARE
 from etcd_component.advice.remedy import mention
 from etcd_component.advice.text import Text, join
 from etcd_component.plan.access.client_commands import ClientCommands, clients_of_kind
+from etcd_component.plan.access.client_needs import may_have_patroni
 from etcd_component.plan.access.types import ClientNeed
 from etcd_component.plan.delivery.verification import scopes_of
 from etcd_component.plan.observations import PatroniView
@@ -54,6 +55,9 @@ def notices(
     """
     found: dict[int, Notice] = {}
     said: set[object] = set()
+    reading = seen.reading if seen else None
+    has_patroni = may_have_patroni(plan, reading)
+    has_pause = bool(reading and any(scope.has_pause for scope in reading.scopes))
     for place, each in sorted(enumerate(plan.client_needs), key=lambda e: not e[1].need.interrupts):
         need = each.need
         if is_preview and plan.restore and need is table.SOME_ENDPOINTS:
@@ -64,7 +68,7 @@ def notices(
             continue
         may_demote = need in table.MAY_DEMOTE and table.PATRONI in each.kinds
         is_settled = (is_judged and may_demote) or _runs_fixed_patroni(plan, each, seen)
-        kinds = each.kinds - {table.PATRONI} if is_settled else each.kinds
+        kinds = each.kinds if has_patroni and not is_settled else each.kinds - {table.PATRONI}
         is_fallback = may_demote and not is_judged
         before = need.before if is_preview or is_fallback else ()
         wanted = plan.restore.wanted if plan.restore and need is table.RESTORE else None
@@ -73,9 +77,11 @@ def notices(
             # so Patroni cannot be paused. A restore that is not repeated causes no outage.
             before = ()
         before = tuple(_feasible_steps(_relevant_steps(before, each, kinds), plan, seen))
+        may_be_paused = has_pause or any(step.pauses for step in before)
+        later = [step for step in need.afterwards if may_be_paused or not step.resumes]
         # The text of a step names no client, so omit a step as a repeat only if it was given for
         # the same clients.
-        steps = [(step, each.clients) for step in _relevant_steps(need.afterwards, each, kinds)]
+        steps = [(step, each.clients) for step in _relevant_steps(later, each, kinds)]
         steps += ((step, ()) for step in _restart_steps(plan, each))
         after = [step for step, clients in steps if (step, clients) not in said]
         said.update(steps)
@@ -85,10 +91,7 @@ def notices(
             after = []
         if before or after:
             found[place] = _notice(plan, each, before, after, commands or ClientCommands())
-    # Put the restore's notice last, so that the output ends with the advice to resume Patroni. A
-    # paused Patroni never fails over.
-    order = sorted(found, key=lambda place: (found[place].need is table.RESTORE, place))
-    return (found[place] for place in order)
+    return (found[place] for place in sorted(found))
 
 
 def _can_wait(plan: ClusterPlan, asked: ClientNeed) -> bool:
@@ -97,8 +100,8 @@ def _can_wait(plan: ClusterPlan, asked: ClientNeed) -> bool:
     A preview may omit them if they involve no risk that the user must weigh beforehand.
     """
     if asked.need is table.RESTORE:
-        # The restore's summary already names the danger. So leave the advice to resume Patroni for
-        # the end of the update, where it cannot scroll away.
+        # The restore's summary already names the danger. So leave the steps for the end of the
+        # update, where they cannot scroll away.
         return True
     is_harmless = not asked.need.interrupts and asked.need is not table.UNKNOWN_CERTIFICATES
     return is_harmless and not any(_restart_steps(plan, asked))

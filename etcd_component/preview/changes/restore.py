@@ -5,11 +5,11 @@ from dataclasses import replace
 
 from etcd_component.advice.text import Text, join, parameter
 from etcd_component.model import Cluster, Restore
+from etcd_component.plan.access.client_needs import may_have_patroni
 from etcd_component.plan.types import ClusterPlan, RestorePlan
 from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.io.printable import printable
-from etcd_component.shared.patroni.election_hold import HOW_TO_END_EACH
 from etcd_component.shared.values.times import format_utc, how_old
 from etcd_component.text.words import join_words, sentence, some_of
 
@@ -43,9 +43,8 @@ def describe_replacement(plan: ClusterPlan, restore: RestorePlan, others: Sequen
         ("Lost", [*_losses(plan, restore)]),
         ("Removed again", [*_removals(plan, wanted)]),
         ("Kept", [*_copies(plan, restore)]),
-        ("PostgreSQL", [*_effects_on_patroni(restore)]),
+        ("PostgreSQL", [*_effects_on_patroni(restore)] if may_have_patroni(plan) else []),
         *(("To do", [each]) for each in fence_warnings(restore)),
-        ("To do", [*_ending_of_holds(restore)]),
     ]
     lines = (f"{label}: " + join("; ", parts) for label, parts in rows if parts)
     return join(".\n  ", [f"ALL DATA IS REPLACED by {_describe_source(wanted, plan.now)}", *lines])
@@ -91,15 +90,12 @@ def _effects_on_patroni(restore: RestorePlan) -> Iterator[str]:
     yield f"Patroni's keys in {where} do NOT GO BACK IN TIME"
     yield "a running primary takes its lock again"
     if held := restore.expected_holds:
-        yield (
-            f"THE ELECTION IS HELD in {some_of(held, _NAMED_SCOPES)}, whose current keys are lost"
-            " or may be outdated, so that no lagging replica becomes the primary"
+        yield Text(
+            "THE ELECTION IS HELD in {scopes}, whose current keys are lost or may be outdated, so"
+            " that no lagging replica becomes the primary. Afterwards, {etcd-cluster:status} says"
+            " how to name the leader",
+            scopes=some_of(held, _NAMED_SCOPES),
         )
-
-
-def _ending_of_holds(restore: RestorePlan) -> Iterator[str]:
-    if restore.expected_holds:
-        yield f"after the update, {HOW_TO_END_EACH}"
 
 
 def _describe_done_restore(cluster: Cluster, wanted: Restore) -> Iterator[str]:

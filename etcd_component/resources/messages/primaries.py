@@ -8,6 +8,7 @@ An update that is no recovery fails if a scope has lost or changed its primary. 
 the deletions, because Pulumi would otherwise skip them, and removed users would stay valid.
 
 An update that may be a recovery names the primary of each scope, also if there were no keys before.
+Those lines end with the next step, and nothing follows them.
 """
 
 import asyncio
@@ -18,7 +19,7 @@ from typing import Any, NamedTuple
 
 import pulumi
 
-from etcd_component.advice.message import FAILS_WHEN_APPLIED, Rank
+from etcd_component.advice.message import FAILS_WHEN_APPLIED, RECOVERY_OUTCOME, Rank
 from etcd_component.advice.text import join
 from etcd_component.model import Cluster
 from etcd_component.plan.types import ClusterPlan
@@ -48,10 +49,20 @@ class _Outcome(NamedTuple):
     is_warning: bool
     lost: list[str]
     """The names of the scopes for which the update fails."""
+    advice: tuple[str, ...]
+    """What to do for a Patroni that may not know the current members."""
+    is_recovery: bool
 
-    def show(self, code: str = "") -> None:
-        if self.text:
-            display.summary(self.text, Rank.URGENT if self.is_warning else Rank.NOTE, code=code)
+    def show(self, *, fails: bool = False) -> None:
+        lines, code = (self.text, *self.advice), ""
+        if self.is_recovery:
+            # The text ends with the next step, so the advice stands before it.
+            lines, code = (self.text,), RECOVERY_OUTCOME
+            for each in self.advice:
+                display.summary(each)
+        if text := join("\n  ", filter(None, lines)):
+            rank = Rank.URGENT if self.is_warning else Rank.NOTE
+            display.summary(text, rank, code=FAILS_WHEN_APPLIED if fails else code)
 
 
 class _Comparisons(list[Callable[[], _Outcome]]):
@@ -67,10 +78,10 @@ def report(
 ) -> None:
     """Schedule a comparison of Patroni's scopes before and after the update.
 
-    If no scope had a member, only a finished recovery reads the keys again. `credentials` are the
-    CAs, a client's certificate and key, and root's password, as they are after `steps`. The
-    comparison waits for `finished`, which covers the delivery of the clients' files and the leader
-    transfer.
+    If no scope had a member, only a finished recovery reads the keys again, and any restore, which
+    may have replaced the keys before a later step failed. `credentials` are the CAs, a client's
+    certificate and key, and root's password, as they are after `steps`. The comparison waits for
+    `finished`, which covers the delivery of the clients' files and the leader transfer.
     """
     if patroni is None:
         return
@@ -82,8 +93,8 @@ def report(
         may_recover = patroni.is_recovery or plan.may_recover
         declared = plan.cluster.settings.patroni_prefixes
         expected = plan.restore.known_scopes if plan.restore else declared
-        may_have_scopes = plan.restore or expected or before.scopes or before.doubt
-        if not (had_members or (may_recover and may_have_scopes and not known[0])):
+        may_have_scopes = expected or before.scopes or before.doubt
+        if not (had_members or plan.restore or (may_recover and may_have_scopes and not known[0])):
             if text := describe_unchecked(plan, before):
                 display.summary(text)
             return
@@ -103,21 +114,26 @@ def report(
                 waits=waits or not had_members,
                 awaits_new=may_recover,
             )
-            if may_recover and stopped is not None:
+            names_primaries = may_recover and stopped is not None
+            if names_primaries:
                 text, is_warning = describe_primaries(
-                    updated.name, before, after, stopped, expects_patroni=bool(expected)
+                    updated.name, before, after, stopped or (), expects_patroni=bool(expected)
                 )
             else:
                 text, is_warning = compare_primaries(updated.name, before, after, stopped)
-            if is_warning and not had_members:
-                text = join("\n  ", filter(None, (text, advise_on_lost_endpoints(plan))))
             if is_package and text and not is_warning and plan.deletes_instances:
                 text = describe_unproven(updated.name, "members are removed after its last look")
-            lines = text, advise_on_new_voters(plan, before, joined, time.time())
+            advice = [advise_on_new_voters(plan, before, joined, time.time())]
+            if is_warning and not had_members:
+                advice.append(advise_on_lost_endpoints(plan))
             accepted = plan.cluster.settings.accept_demotion
             lost = find_lost_primaries(before, after, stopped, accepted)
             return _Outcome(
-                join("\n  ", filter(None, lines)), is_warning, [] if patroni.is_recovery else lost
+                text,
+                is_warning,
+                [] if patroni.is_recovery else lost,
+                tuple(filter(None, advice)),
+                is_recovery=names_primaries,
             )
 
         if is_package:
@@ -150,7 +166,7 @@ def updated_cluster(
 def _compare_all(comparisons: _Comparisons, is_applied: bool) -> Iterator[str]:
     """Show the outcomes, and yield the reason to fail the update if a primary was lost."""
     outcomes = sorted(for_each(lambda compare: compare(), comparisons))
-    for each in outcomes:
-        each.show(FAILS_WHEN_APPLIED if is_applied and each.lost else "")
+    for each in sorted(outcomes, key=lambda each: each.is_recovery):
+        each.show(fails=is_applied and bool(each.lost))
     if lost := [name for each in outcomes for name in each.lost]:
         yield describe_failure(lost)

@@ -27,8 +27,6 @@ HOW_TO_END = (
     " lag), and run `patronictl failover --candidate NAME --force{group}`"
 )
 """The steps that end a hold. `group` is empty, or the option that selects a Citus group."""
-HOW_TO_END_EACH = HOW_TO_END.format(group="") + " (for Citus, with `--group`)"
-"""The same for several scopes."""
 
 
 def with_hold(status: str) -> str:

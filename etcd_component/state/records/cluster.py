@@ -106,6 +106,18 @@ class ClusterRecord:
         return {name for name, each in self.instances.items() if each.is_member}
 
     @property
+    def may_miss_restore(self) -> set[str]:
+        """The names of the members that could still form a cluster with the data that they have.
+
+        A member that was removed from its cluster cannot, because the others reject it. A restore
+        removes the lost members only from the new cluster, and records them in `left_behind`.
+        """
+        if (self.restored or self.restoring) and not self.tracks_left_behind:
+            return self.members
+        removed = {name for name, each in self.instances.items() if each.has_proof_of_removal}
+        return self.members - (removed - {each.name for each in self.left_behind})
+
+    @property
     def present(self) -> list[str]:
         """The names of the members that were not marked lost, by number."""
         return [name for name, each in self.instances.items() if each.is_present]

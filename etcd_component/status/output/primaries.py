@@ -144,15 +144,14 @@ def advise_on_new_voters(
 def describe_unchecked(plan: ClusterPlan, before: ScopesReading) -> str:
     """Return the closing message of an update that saw no Patroni member but may affect one."""
     is_declared = any(each.kind == PATRONI for each in plan.cluster.settings.clients)
-    may_end_outage = plan.restore or (before.doubt and plan.previous.is_formed)
+    may_end_outage = before.doubt and plan.previous.is_formed
     if not (may_end_outage and (is_declared or before.scopes or before.skipped)):
         return ""
-    words = Text(
+    return Text(
         "Cluster {name}: run {etcd-cluster:status} to see whether PostgreSQL has a primary. This"
         " update has not checked that.",
         name=plan.cluster.name,
     )
-    return join(" ", filter(None, (words, advise_on_lost_endpoints(plan))))
 
 
 def advise_on_lost_endpoints(plan: ClusterPlan) -> str:

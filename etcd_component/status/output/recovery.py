@@ -5,17 +5,22 @@ Nothing here performs I/O.
 
 from collections.abc import Collection
 
-from etcd_component.advice.database_servers import WITH_CONFIGURATION
+from etcd_component.advice.database_servers import EACH_GROUP, WITH_CONFIGURATION
 from etcd_component.advice.text import Text, join
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.status.output.primaries import MOST_SCOPES, describe_change, has_primary
 from etcd_component.text.words import join_words
 
-_END_HOLD = "To name the leader, follow `etcd-cluster help restore/end-a-held-election`."
-_ASK_STATUS = Text(
+_FOLLOW_FIX = Text(
     "Patroni may need a minute to find etcd again. Run {etcd-cluster:status}, and follow its fix."
 )
+"""The step after any trouble. The status asks the servers, and so knows more than the keys show."""
+_RESUME = (
+    f"Once `patronictl list` shows every member, run `patronictl resume --wait` {EACH_GROUP} that"
+    f" is paused; {WITH_CONFIGURATION}."
+)
+_CHECK_REST = Text("Run {etcd-cluster:status} to check the rest.")
 
 
 def describe_primaries(
@@ -26,7 +31,7 @@ def describe_primaries(
     *,
     expects_patroni: bool,
 ) -> tuple[str, bool]:
-    """Return a line for each scope and the next step, and whether they warn.
+    """Return a line for each scope and the one next step, and whether they warn.
 
     `stopped` has the prefixes of the scopes whose leader was not seen to renew its key after the
     recovery. `expects_patroni` says whether there is a sign of Patroni other than its keys. The
@@ -42,28 +47,28 @@ def describe_primaries(
             doubt=after.doubt,
         )
         return unknown, True
-    troubles: dict[str, str] = {}
-    sound = []
+    troubles, paused, sound = [], [], []
     for scope in _list_scopes(before, after):
         old = None if before.is_stale else before.scope(scope.prefix)
         words, is_trouble = _describe_scope(old, scope, after, stopped)
-        line = f"PostgreSQL cluster {scope.name} {words}."
+        line = f"PostgreSQL cluster {scope.name} {words}"
         if is_trouble:
-            troubles[scope.prefix] = line
+            troubles.append(f"{line}.")
+        elif scope.has_pause:
+            paused.append(f"{line}, but is paused, and so does not fail over.")
         else:
-            sound.append(line)
-    lines = [*troubles.values(), *sound][:MOST_SCOPES]
-    if more := sum(each not in lines for each in troubles.values()):
+            sound.append(f"{line}.")
+    lines = [*troubles, *paused, *sound][:MOST_SCOPES]
+    if more := sum(each not in lines for each in (*troubles, *paused)):
         lines.append(f"{more} more {'need' if more > 1 else 'needs'} attention.")
     if more := sum(each not in lines for each in sound):
         lines.append(f"{more} more {'have' if more > 1 else 'has'} a primary.")
     if after.skipped and (lines or expects_patroni):
         lines.append(f"Other PostgreSQL clusters may exist: {after.doubt}.")
-    if after.held:
-        lines.append(_END_HOLD)
-    if troubles.keys() - {*after.held}:
-        lines.append(_ASK_STATUS)
-    return (f"Cluster {cluster}: " + join("\n  ", lines) if lines else ""), bool(troubles)
+    if not lines:
+        return "", False
+    step = _FOLLOW_FIX if troubles else _RESUME if paused else _CHECK_REST
+    return f"Cluster {cluster}: " + join("\n  ", [*lines, step]), bool(troubles or paused)
 
 
 def _list_scopes(before: ScopesReading, after: ScopesReading) -> list[Scope]:
@@ -100,10 +105,7 @@ def _describe_missing_leader(scope: Scope, *, is_held: bool) -> str:
     elif is_held:
         cause = "its election is held"
     if scope.has_pause:
-        return (
-            f"may or may not have a primary: it is paused, and {cause}. Resume it only when"
-            f" `patronictl list` shows every member and the Leader; {WITH_CONFIGURATION}"
-        )
+        return f"may or may not have a primary: it is paused, and {cause}. Do not resume it yet"
     if scope.leading:
         return f"may or may not have a primary: {cause}"
     return f"has NO PRIMARY, unless one still runs without etcd: {cause}"

@@ -6,7 +6,13 @@ from functools import partial
 import pulumi
 import pytest
 
-from etcd_component.advice.message import FAILS_WHEN_APPLIED, Message, Rank, ShownMessages
+from etcd_component.advice.message import (
+    FAILS_WHEN_APPLIED,
+    RECOVERY_OUTCOME,
+    Message,
+    Rank,
+    ShownMessages,
+)
 from etcd_component.cli.engine.messages import Messages
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.progress import Progress
@@ -68,6 +74,18 @@ def test_an_update_that_fails_only_for_a_primary_is_told_as_done(update, code):
     _, closing = update(used(), NEW_ROOT, status=1, is_in_doubt=True, code=code)
     assert ("All is done." in closing) is bool(code)
     assert "demotes its primary" in closing
+
+
+@pytest.mark.parametrize("rank", [Rank.NOTE, Rank.URGENT])
+def test_the_outcome_of_a_recovery_comes_last_and_revives_no_settled_warning(rank):
+    messages = Messages(ShownMessages(), is_preview=False)
+    messages.add(Message("Settled.", afterwards=""))
+    messages.add(Message("Primary.", code=RECOVERY_OUTCOME, rank=rank, is_summary=True))
+    messages.add(Message("Task.", rank=Rank.URGENT, afterwards="Task."))
+    messages.add(Message("Fence.", rank=Rank.URGENT))
+    messages.add(Message("Fence.", rank=Rank.URGENT))
+    printed = messages.summary(has_succeeded=True) + messages.closing_lines(has_succeeded=True)
+    assert printed.replace("warning: ", "").split() == ["Fence.", "Task.", "Primary."]
 
 
 @pytest.mark.parametrize(("size", "is_needed"), [(1, True), (3, False)])

@@ -40,7 +40,7 @@ def test_one_stopped_member_is_one_warning_of_the_preview_and_one_of_the_update(
 
 
 @pytest.mark.parametrize(
-    ("name", "step"), [("restore", "`patronictl resume`"), ("connect-patroni", "start Patroni")]
+    ("name", "step"), [("restore", "has the primary"), ("connect-patroni", "start Patroni")]
 )
 def test_an_update_ends_with_the_next_step(name, step):
     assert step in " ".join(SCREENS[name].splitlines()[-2:])
@@ -74,14 +74,15 @@ def test_an_update_ends_with_its_result_then_open_dangers_then_next_steps(name):
     _, closing = re.split("Resources: .*", SCREENS[name].partition(golden.QUESTION)[2])
     kinds = {
         "step": ".*(After the update|now start)",
-        "result": "Done in|Client pg-main: |Cluster etcd: |etcd answers|To talk| ",
+        "outcome": "Cluster etcd: PostgreSQL cluster main has the primary",
+        "result": "Done in|Keep the other|Client pg-main: |Cluster etcd: |etcd answers|To talk| ",
         "danger": "warning: ",
     }
     found = " ".join(
         next((kind for kind in kinds if re.match(kinds[kind], line)), line)
         for line in filter(None, messages(closing))
     )
-    assert re.fullmatch("result( result)*( danger)*( step)*", found)
+    assert re.fullmatch("result( result)*( danger)*( step)*( outcome)?", found)
 
 
 @pytest.mark.parametrize(

@@ -10,11 +10,14 @@ from etcd_component.cli.terminal import wrap_line
 from etcd_component.model import Backup, Client, Permission, Restore, Role, User
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.rbac import NO_KEYS
+from etcd_component.plan.observations import PatroniView
 from etcd_component.preview.changes.clients import notices
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.model.models import with_all, with_instance
 from tests.unit.helpers.pki.external_cas import EXPIRED, OTHER, RENEWED, VALID
+from tests.unit.helpers.plan.demotions import scope
 from tests.unit.helpers.plan.plans import plan_of
 from tests.unit.helpers.program.recording import cluster, node, recorded
 from tests.unit.helpers.program.saved_plans import with_real_requests
@@ -223,6 +226,45 @@ def test_a_restore_leaves_new_endpoints_to_its_update():
     edit = used(), used(5, restore=Restore(1, file="a"))
     assert [each.need for each in found(*edit)] == [table.RESTORE]
     assert table.SOME_ENDPOINTS in [each.need for each in found(*edit, is_preview=False)]
+
+
+def told(before, after, seen, *, is_preview):
+    state = last_update.parse(with_client_certificates(export(recorded(before), revealed=True)))
+    plan = plan_of(with_real_requests(state), after)
+    return " ".join(each.text for each in notices(plan, is_preview=is_preview, seen=seen))
+
+
+def on_a_new_machine(**settings):
+    model = used(2, restore=Restore(1, file="a"), **settings)
+    return used(1, **settings), with_instance(model, 1, lost=True)
+
+
+ALL_LOST = PatroniView(ScopesReading(error="timed out"), lacks_quorum=True)
+
+
+@pytest.mark.parametrize("is_preview", [True, False])
+@pytest.mark.parametrize(
+    ("settings", "seen", "is_named"),
+    [
+        ({}, ALL_LOST, True),
+        ({"clients": ()}, ALL_LOST, False),
+        ({"clients": (), "users": (User("app", ()),)}, PatroniView(ScopesReading()), False),
+        ({"clients": ()}, PatroniView(ScopesReading((scope(),), is_stale=True)), True),
+        ({"clients": (), "pigsty_paths": True}, ALL_LOST, True),
+    ],
+)
+def test_a_restore_names_patroni_only_with_a_sign_of_it(settings, seen, is_named, is_preview):
+    text = told(*on_a_new_machine(**settings), seen, is_preview=is_preview)
+    assert ("Patroni" in text) == is_named
+
+
+@pytest.mark.parametrize("is_preview", [True, False])
+@pytest.mark.parametrize("is_paused", [True, False])
+def test_a_resume_is_advised_only_after_a_pause(is_paused, is_preview):
+    seen = PatroniView(ScopesReading((scope(paused=is_paused),), is_stale=True))
+    text = told(*on_a_new_machine(), seen, is_preview=is_preview)
+    assert "systemctl restart patroni" in text
+    assert ("patronictl resume" in text) == is_paused
 
 
 def test_a_new_password_concerns_only_its_client():

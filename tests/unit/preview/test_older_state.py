@@ -12,17 +12,20 @@ from etcd_component.model import Backup, InvalidInventory, Restore
 from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_source import locate
 from etcd_component.plan.checks import CheckStage, run_stages
+from etcd_component.plan.observations import PatroniView
 from etcd_component.preview.already_done import remark
 from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.summary import summarize
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review.reporter import Reporter, _find_restarted_members
+from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.status.analysis import analyze
 from etcd_component.status.collect import desired, nodes
 from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.checking import having_seen
+from tests.unit.helpers.plan.demotions import scope
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
 from tests.unit.helpers.program.recording import OWNER, cluster, recorded
 from tests.unit.helpers.state import half_done
@@ -82,10 +85,8 @@ def test_a_restore_that_all_nodes_have_done_replaces_nothing_and_needs_no_backup
 @pytest.mark.parametrize("answers", [(DONE, DONE, DONE), (DONE, RESET, NOT_YET), (NOT_YET,) * 3])
 def test_only_a_restore_that_will_replace_the_data_asks_for_a_pause(restoring, answers):
     plan = plan_of(older(), restoring(*answers))
-    (notice,) = notices(plan, is_preview=True)
+    (notice,) = notices(plan, is_preview=True, seen=PatroniView(ScopesReading((scope(),))))
     assert ("`patronictl pause" in notice.text) == (DONE not in answers)
-    # An interrupted restore may have left Patroni paused.
-    assert "if you paused it, run `patronictl resume`" in notice.afterwards
 
 
 @pytest.mark.parametrize("first", [NOT_YET, RESET, "no answer", Facts("", "", "none")])

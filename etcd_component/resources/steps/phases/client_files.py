@@ -9,7 +9,7 @@ import pulumi
 from etcd_component.model import Cluster
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources.delivery.after_steps import Deliveries
-from etcd_component.resources.messages import held_elections, primaries
+from etcd_component.resources.messages import primaries
 from etcd_component.resources.steps import disconnects
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.phases.credentials import IssuedCertificates
@@ -39,7 +39,6 @@ def deliver_to_clients(
     disconnected = disconnects.schedule(context, after, delivered, lambda: deliveries.has_released)
     finished = pulumi.Output.all(delivered, disconnected)
     primaries.report(context.plan, context.patroni, after, finished, *credentials)
-    held_elections.report(context.plan, after, finished, *credentials)
     return deliveries, disconnected
 
 

@@ -137,7 +137,7 @@ def test_a_full_etcd_is_asked_to_store_nothing(edit):
 def test_a_restore_advises_a_pause_only_where_it_helps(seen, pauses):
     stack = planned(used(), used(restore=Restore(1, "latest")))
     assert ("patronictl pause" in noticed(stack, seen)) == pauses
-    assert "patronictl resume" in noticed(stack, seen)
+    assert ("when to resume" in noticed(stack, seen)) == pauses
 
 
 def test_a_stopped_rotation_names_the_client_of_the_scope():

@@ -57,7 +57,7 @@ def test_a_member_with_the_restored_data_must_stay(previous):
 def test_the_operator_is_told_which_machines_to_fence(previous):
     def warnings(*hosts):
         model = setting(restore=Restore(2, "etcd-3", survivor="etcd-3"))(declared(*hosts))
-        return [*fence_warnings(plan_of(previous, model).restore)]
+        return [*fence_warnings(plan_of(replace(record_of(previous), restored=1), model).restore)]
 
     (warning,) = warnings({"lost": True}, {}, {})
     assert warning.startswith("YOU MUST FENCE etcd-1 (10.10.10.10):")

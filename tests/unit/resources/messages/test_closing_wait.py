@@ -10,7 +10,7 @@ from unittest.mock import AsyncMock, Mock
 import pulumi
 import pytest
 
-from etcd_component.advice.message import FAILS_WHEN_APPLIED
+from etcd_component.advice.message import FAILS_WHEN_APPLIED, RECOVERY_OUTCOME
 from etcd_component.model import Delivery
 from etcd_component.model.login import Transport
 from etcd_component.resources.delivery import after_steps
@@ -238,11 +238,15 @@ def test_a_changed_primary_fails_the_update_after_its_deletions(switch_over, sho
 
 
 @pytest.mark.parametrize(
-    "excuse", [{"is_recovery": True}, {"model": cluster(1, accept_demotion=("main",))}]
+    ("excuse", "code"),
+    [
+        ({"is_recovery": True}, RECOVERY_OUTCOME),
+        ({"model": cluster(1, accept_demotion=("main",))}, ""),
+    ],
 )
-def test_a_recovery_and_an_acceptance_only_warn(switch_over, shown, excuse):
+def test_a_recovery_and_an_acceptance_only_warn(switch_over, shown, excuse, code):
     switch_over(**excuse)
-    assert [each.code for each in shown] == [""]
+    assert [each.code for each in shown] == [code]
 
 
 @pytest.mark.parametrize(
@@ -259,7 +263,8 @@ def test_a_recovery_names_the_primary_also_without_earlier_keys(
 ):
     monkeypatch.setattr(primaries.display, "show", show := Mock())
     switch_over(before=before, is_recovery=is_recovery)
-    texts = (str(each.args[0]).partition("PostgreSQL cluster ")[2] for each in show.call_args_list)
+    first_lines = (str(each.args[0]).splitlines()[0] for each in show.call_args_list)
+    texts = (each.partition("PostgreSQL cluster ")[2] for each in first_lines)
     assert [*filter(None, texts)] == said
 
 

@@ -98,6 +98,15 @@ def test_other_edits_and_other_clusters_get_no_warning(whole, tidied):
     assert said(whole, hosts(3, lost=(1,))) == ""
 
 
+def test_a_member_that_was_removed_before_the_restore_forms_no_second_cluster(whole):
+    removed = state_after(record(hosts(2, 3, lost=(1,)), before=whole))
+    model = hosts(3, lost=(1, 2), restore=FIRST)
+    for previous in (removed, state_after(record(model, before=removed))):
+        assert [each.name for each in plan_of(previous, model).fencing.left_behind] == ["etcd-2"]
+    assert [each.name for each in plan_of(removed, model).restore.to_fence] == ["etcd-2"]
+    assert said(removed, hosts(2, 3, restore=FIRST)) == ""
+
+
 def test_the_record_ends_with_a_member_on_the_machine_or_by_hand(tidied):
     def names(previous, model):
         return [each.name for each in plan_of(previous, model).fencing.left_behind]

@@ -82,8 +82,7 @@ def test_the_preview_names_the_scopes_of_the_nodes_and_of_the_source(tmp_path):
     assert "keys in /pg/now/, /pg/old/ and any other scope do NOT GO BACK IN TIME" in text
     assert "locks and keys on a lease return for one TTL" in text
     assert "THE ELECTION IS HELD in /pg/old/, whose" in text
-    assert "`patronictl list`" in text
-    assert "`patronictl failover --candidate NAME --force`" in text
+    assert "`etcd-cluster status` says how to name the leader" in text
 
 
 @pytest.mark.usefixtures("calls")
@@ -98,7 +97,7 @@ def test_the_preview_names_a_hold_unless_most_voters_have_the_keys(is_new, lost,
     model = with_scopes(plan_of(previous, replace(model, instances=instances)), None)
     text = previewed(plan_of(previous, model))
     assert ("THE ELECTION IS HELD in /pg/later/ and /pg/now/," in text) == is_held
-    assert ("patronictl failover" in text) == is_held
+    assert ("how to name the leader" in text) == is_held
 
 
 def previewed(plan):

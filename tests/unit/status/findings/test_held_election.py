@@ -6,10 +6,8 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.shared.patroni.reader import read
-from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.status.analysis import analyze
 from etcd_component.status.output import formats
-from etcd_component.status.output.held_elections import describe_holds
 from etcd_component.status.postgres import with_postgres
 from tests.unit.shared.patroni.patroni_store import Store
 from tests.unit.status.observations import plain_certificates
@@ -112,18 +110,3 @@ def test_a_hold_above_another_scope_counts_only_if_it_has_members():
     assert ([each.name for each in reading.scopes], reading.held) == (["inner"], ())
     assert reading_of({MAIN: WAITING, **inner}).held == (MAIN,)
     assert reading_of({MAIN: HELD, f"{MAIN}app/": {"members/a": "x"}}).held == (MAIN,)
-
-
-def test_an_update_names_only_the_holds_that_remain_at_its_end():
-    after = reading_of({MAIN: WAITING | LEADING, "/pg/other/": HELD})
-    text = describe_holds("etcd", after, [MAIN])
-    assert "election is held in /pg/other/, so" in text
-    assert "`patronictl list`" in text
-    assert f"`{FAILOVER}`" in text
-    assert not describe_holds("etcd", reading_of({MAIN: WAITING | LEADING}), [MAIN])
-
-
-def test_an_update_that_cannot_read_the_keys_names_the_expected_holds():
-    unread = ScopesReading(error="timed out")
-    assert f"election may be held in {MAIN}" in describe_holds("etcd", unread, [MAIN])
-    assert not describe_holds("etcd", unread, [])

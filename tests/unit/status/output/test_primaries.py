@@ -10,6 +10,7 @@ from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.collect import leaders
 from etcd_component.status.output.primaries import (
+    advise_on_lost_endpoints,
     advise_on_new_voters,
     compare_primaries,
     describe_failure,
@@ -167,23 +168,19 @@ def test_the_words_for_a_primary_that_was_not_kept():
 def test_an_update_after_an_outage_says_that_it_has_not_checked_a_declared_patroni():
     clients = (Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/main/")),)
     used, unread = cluster(3, clients=clients), ScopesReading(error="no quorum")
-    state, restored = (
-        state_after(recorded(used)),
-        cluster(3, clients=clients, restore=Restore(1, file="a")),
-    )
+    state = state_after(recorded(used))
     assert "has not checked" in describe_unchecked(plan_of(state, used), unread)
-    assert "has not checked" in describe_unchecked(plan_of(state, restored), ScopesReading())
     assert not describe_unchecked(plan_of(state, used), ScopesReading())
     assert not describe_unchecked(plan_of(LastUpdate(), used), unread)
     assert not describe_unchecked(plan_of(state, cluster(3)), unread)
 
 
 def test_a_restore_that_leaves_out_lost_members_says_how_patroni_finds_the_others():
-    state, seen = state_after(recorded(cluster(3))), ScopesReading((scope(),), is_stale=True)
+    state = state_after(recorded(cluster(3)))
     restored = cluster(3, restore=Restore(1, file="a"))
     smaller = with_instance(restored, 1, lost=True)
-    assert "If Patroni is cut off, restart it" in describe_unchecked(plan_of(state, smaller), seen)
-    assert "restart" not in describe_unchecked(plan_of(state, restored), seen)
+    assert "If Patroni is cut off, restart it" in advise_on_lost_endpoints(plan_of(state, smaller))
+    assert not advise_on_lost_endpoints(plan_of(state, restored))
 
 
 def test_a_growth_says_from_when_the_new_members_protect_patroni():

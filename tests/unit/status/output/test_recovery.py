@@ -9,6 +9,7 @@ from etcd_component.status.output.recovery import describe_primaries
 
 UNREAD = ScopesReading(error="timed out")
 STATUS = "Run `etcd-cluster status`, and follow its fix."
+CHECK = "Run `etcd-cluster status` to check the rest."
 
 
 def scope(leader="a", name="main", others=(), **fields):
@@ -34,8 +35,9 @@ def said(before, after, stopped=(), *, expects_patroni=False):
         (UNREAD, scope(is_primary=False, role="standby_leader"), "has the standby leader a"),
     ],
 )
-def test_a_primary_is_named_in_one_line(before, new, words):
-    assert said(before, reading(new)) == (f"Cluster etcd: PostgreSQL cluster main {words}.", False)
+def test_a_primary_is_named(before, new, words):
+    text = f"Cluster etcd: PostgreSQL cluster main {words}.\n  {CHECK}"
+    assert said(before, reading(new)) == (text, False)
 
 
 @pytest.mark.parametrize(
@@ -64,12 +66,30 @@ def test_a_leader_key_that_was_not_renewed_is_no_primary():
 
 
 @pytest.mark.parametrize("scopes", [(), (replace(scope(""), name="/main/"),)])
-def test_a_held_election_points_to_its_section(scopes):
+def test_a_held_election_is_named_as_the_cause(scopes):
     text, is_warning = said(UNREAD, reading(*scopes, held=("/main/",)))
     first, step = text.splitlines()
     assert "/main/ has NO PRIMARY" in first
-    assert "`etcd-cluster help restore/end-a-held-election`" in step
+    assert first.endswith("its election is held.")
+    assert step.endswith(STATUS)
     assert is_warning
+
+
+def test_a_paused_primary_leaves_the_resume_to_do():
+    text, is_warning = said(UNREAD, reading(replace(scope(), is_paused=True), scope(name="b")))
+    first, second, step = text.splitlines()
+    assert first.endswith("main has the primary a, but is paused, and so does not fail over.")
+    assert "pause" not in second
+    assert "`patronictl resume --wait`" in step
+    assert is_warning
+
+
+def test_several_troubles_get_one_next_step():
+    paused = replace(scope(name="c"), is_paused=True)
+    after = reading(scope("", is_paused=True), scope("", "b"), paused, held=("/b/",))
+    text, _ = said(UNREAD, after)
+    assert text.count("`") == STATUS.count("`")
+    assert text.endswith(STATUS)
 
 
 @pytest.mark.parametrize(
