@@ -39,7 +39,10 @@ def lines(
     yield ""
     if len(instructions) == 1:
         ((words, block),) = instructions
-        yield from layout.wrap(f"{title}: ", words + (":" if block else "."))
+        lead, sentence = f"{title}: ", words + (":" if block else ".")
+        if len(lead) > layout.width // 2:  # A hanging indent would leave too little room.
+            lead, sentence = "", lead + sentence
+        yield from layout.wrap(lead, sentence)
         yield from ["", *(f"    {layout.words(line)}" for line in block)] if block else ()
         return
     yield f"{title}:"

@@ -64,6 +64,14 @@ def is_down_in_pause(servers: Servers) -> bool:
     return not (last or servers.absent) and any(each.was_primary for each in members)
 
 
+def describe_position(member: Server) -> str:
+    """Return a clause with a member's timeline and exact position, or else with its state."""
+    if not (member.is_running and member.position):
+        return f"{member.name} is {member.state or 'in an unknown state'}"
+    high, low = divmod(member.position, 2**32)
+    return f"{member.name} is on timeline {member.timeline or 'unknown'} at {high:X}/{low:X}"
+
+
 def takeover_obstacle(member: Server, scope: Scope) -> str:
     """Return why Patroni would not promote a running replica; empty if it would."""
     if member.is_barred:

@@ -12,7 +12,7 @@ from etcd_component.shared.diagnosis.finding_type import (
     Urgency,
 )
 from etcd_component.shared.patroni.election_hold import HOW_TO_END
-from etcd_component.shared.patroni.scope import Scope, Server
+from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres import cures
 from etcd_component.status.findings.postgres.servers import Servers
 from etcd_component.status.findings.postgres.view import PostgresView, is_plain
@@ -47,7 +47,7 @@ def hold_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
     sentences = (
         "its election is blocked since a restore, so that no lagging replica becomes the primary",
         "Meanwhile `/replica?lag=` answers 503, so a load balancer may drop all replicas",
-        join_words(map(_describe_position, servers.members)),
+        join_words(map(cures.describe_position, servers.members)),
         cure.cause and f"No leader is named yet: {cure.cause}",
     )
     yield StatusFinding(
@@ -58,13 +58,6 @@ def hold_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
         note=scope.prefix in view.unused_prefixes,
         alternative=cure.alternative,
     )
-
-
-def _describe_position(member: Server) -> str:
-    if not (member.is_running and member.position):
-        return f"{member.name} is {member.state or 'in an unknown state'}"
-    high, low = divmod(member.position, 2**32)
-    return f"{member.name} is on timeline {member.timeline or 'unknown'} at {high:X}/{low:X}"
 
 
 def _explain_choice(servers: Servers) -> cures.Cure:

@@ -90,6 +90,8 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]
     if primaries[1:]:
         choose = f"choose the primary of {scope.name}, and stop PostgreSQL on the other at once"
         problem = f"{join_words(primaries)} each run as the primary"
+        known = [each for each in scope.servers if each.name in primaries and each.position]
+        problem += f" ({join_words(map(cures.describe_position, known))})" if known else ""
         remedy = by_hand(Action.DECIDE, choose)
         yield StatusFinding(TWO_PRIMARIES, problem, remedy, scope.name, is_critical=True)
     if outage := _find_outage(scope, view):
@@ -152,7 +154,7 @@ def _report_outage(
     elif kind is NO_MEMBERS:
         alternative = alternative or _advise_on_retirement(scope, view)
     if cure.cause:
-        problem += f": {cure.cause}"
+        problem += f"; {cure.cause}"
     return StatusFinding(kind, problem, cure.remedy, scope.name, alternative=alternative)
 
 

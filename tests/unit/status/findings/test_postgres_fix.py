@@ -300,3 +300,14 @@ def test_no_stopped_replica_is_started_before_the_last_primary(status):
 def test_no_command_is_advised_that_etcd_cannot_store(status):
     for keys, members in ((PAUSE, (DEMOTED, DOWN)), (BLOCK, (replica(), replica()))):
         assert status(members, keys, etcd=with_nospace).postgres.fix == ()
+
+
+def test_the_choice_between_two_primaries_comes_with_their_positions(status):
+    report = status((PRIMARY, PRIMARY | {"timeline": 2}), PAUSE | LEADS)
+    assert "(db-1 is on timeline 1 at 0/5000000 and db-2 is on timeline 2 at" in words(report)
+    assert fix(report) == []
+
+
+@pytest.mark.parametrize("junk", ["{}", "[1]", "[[]]", '[["x"]]', "null", '[[1,1,"",1,{"a":1}]]'])
+def test_a_history_that_is_not_understood_proves_no_last_primary(status, junk):
+    assert fix(status((DEMOTED, DOWN), PAUSE | {"history": junk})) == []
