@@ -12,7 +12,7 @@ from etcd_component.shared.diagnosis.finding_type import Trait, Urgency
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.status.findings.finders import FinderStage, find
 from etcd_component.status.findings.postgres import cures, leaders
-from etcd_component.status.findings.postgres.servers import Servers
+from etcd_component.status.findings.postgres.servers import ScopeServers
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import (
     Observation,
@@ -95,7 +95,7 @@ def _add_scope_findings(row: ScopeRow, view: PostgresView) -> ScopeRow:
         found[found.index(outage)] = replace(outage, remedy=NO_REMEDY, alternative=retire)
     # The keys of a held scope may lack the configuration, and so do not show the failsafe mode.
     may_be_failsafe = scope.is_failsafe or scope.prefix in view.reading.held
-    is_kept = scope.has_pause and not cures.is_down_in_pause(Servers(scope, view))
+    is_kept = scope.has_pause and not cures.is_down_in_pause(ScopeServers(scope, view))
     may_run = is_kept or (leaders.is_cut_off(scope, view) and may_be_failsafe)
     has_primary = None if outage and may_run else not outage
     return replace(row, findings=tuple(found), has_primary=has_primary)

@@ -18,7 +18,7 @@ from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Remedy, Ste
 from etcd_component.advice.text import join
 from etcd_component.shared.patroni.scope import Scope, Server
 from etcd_component.shared.values.sizes import format_size
-from etcd_component.status.findings.postgres.servers import Absence, Servers
+from etcd_component.status.findings.postgres.servers import Absence, ScopeServers
 from etcd_component.text.words import some_of
 
 _COMPARE = (
@@ -39,7 +39,7 @@ class Cure(NamedTuple):
     alternative: Remedy = NO_REMEDY
 
 
-def last_primary(servers: Servers) -> str:
+def last_primary(servers: ScopeServers) -> str:
     """Return the name of the last primary; empty unless the keys prove it."""
     scope = servers.scope
     # A restore may have left an outdated `history`, and without `config` no leader has written one.
@@ -53,7 +53,7 @@ def last_primary(servers: Servers) -> str:
     return former[0] if scope.timeline == 1 and is_alone else scope.promoted
 
 
-def is_down_in_pause(servers: Servers) -> bool:
+def is_down_in_pause(servers: ScopeServers) -> bool:
     """Return whether the members show that no primary runs, although the pause would keep one."""
     members = servers.members
     if not members or any(each.is_primary and each.is_running for each in members):
@@ -83,7 +83,7 @@ def takeover_obstacle(member: Server, scope: Scope) -> str:
     return ""
 
 
-def cure_silence(servers: Servers) -> Cure | None:
+def cure_silence(servers: ScopeServers) -> Cure | None:
     """Return how to start a scope whose members are all silent; None if `hosts` shows no way."""
     scope = servers.scope
     if scope.has_pause or scope.prefix in servers.view.reading.held:
@@ -91,7 +91,7 @@ def cure_silence(servers: Servers) -> Cure | None:
     return _bring_back_primary_first(servers)
 
 
-def cure_no_leader(servers: Servers) -> Cure | None:
+def cure_no_leader(servers: ScopeServers) -> Cure | None:
     """Return the cure for a scope with members and no leader; None if the cause is unknown."""
     scope, members = servers.scope, servers.members
     if cure := _await_primary(servers):
@@ -118,7 +118,7 @@ def cure_no_leader(servers: Servers) -> Cure | None:
     return Cure(by_hand(Action.DECIDE, words), cause, _lossy_failover(servers))
 
 
-def cure_block(servers: Servers) -> Cure | None:
+def cure_block(servers: ScopeServers) -> Cure | None:
     """Return how to end a blocked election; None if the reader has to find the servers."""
     scope, members = servers.scope, servers.members
     if cure := _await_primary(servers):
@@ -141,7 +141,7 @@ def cure_block(servers: Servers) -> Cure | None:
     return Cure(by_hand(Action.LOOK, words), cause, _lossy_failover(servers))
 
 
-def end_pause(servers: Servers) -> Remedy | None:
+def end_pause(servers: ScopeServers) -> Remedy | None:
     """Return the next steps to end the pause of a scope with a working leader, if it may end now.
 
     After a power outage, the leader's key outlives its server. A resume would then promote a
@@ -160,7 +160,7 @@ def end_pause(servers: Servers) -> Remedy | None:
     return _take(starts or [resume]) if resume else None
 
 
-def _await_primary(servers: Servers) -> Cure | None:
+def _await_primary(servers: ScopeServers) -> Cure | None:
     for each in servers.members:
         if each.is_primary and each.is_running:
             return _wait(f"{each.name} runs as the primary, and is about to take the lock")
@@ -169,7 +169,7 @@ def _await_primary(servers: Servers) -> Cure | None:
     return None
 
 
-def _cure_pause(servers: Servers) -> Cure:
+def _cure_pause(servers: ScopeServers) -> Cure:
     cause = "a paused Patroni neither starts nor promotes PostgreSQL"
     last = last_primary(servers)
     member = next((each for each in servers.members if each.name == last), None)
@@ -192,7 +192,7 @@ def _cure_pause(servers: Servers) -> Cure:
     return Cure(by_hand(Action.DECIDE, _COMPARE), cause)
 
 
-def _start_replicas(servers: Servers) -> Cure | None:
+def _start_replicas(servers: ScopeServers) -> Cure | None:
     """Start PostgreSQL if all servers are replicas, none of which takes the lock in a pause."""
     members = [each for each in servers.members if each.has_data]
     if not servers.are_complete or any(each.role != "replica" for each in members):
@@ -202,14 +202,14 @@ def _start_replicas(servers: Servers) -> Cure | None:
     return Cure(_take(starts)) if starts and all(starts) else None
 
 
-def _resume_replicas(servers: Servers) -> Cure | None:
+def _resume_replicas(servers: ScopeServers) -> Cure | None:
     """Let Patroni elect if it can compare all servers."""
     members = [each for each in servers.members if each.has_data]
     can_elect = servers.are_complete and all(each.is_running for each in members)
     return _resume(servers) if can_elect and servers.scope.is_paused else None
 
 
-def _cure_standby(servers: Servers) -> Cure:
+def _cure_standby(servers: ScopeServers) -> Cure:
     """Resume without a leader, which a paused standby cluster does not elect before Patroni 5."""
     cause = "a paused standby cluster may elect none"
     if cure := _bring_back(servers.absent):
@@ -225,7 +225,7 @@ def _cure_standby(servers: Servers) -> Cure:
     )
 
 
-def _resume(servers: Servers) -> Cure | None:
+def _resume(servers: ScopeServers) -> Cure | None:
     if not servers.view.has_served_for(servers.scope.ttl):
         return _wait("")
     commands = (servers.patronictl(each.name, "resume", "--wait") for each in servers.members)
@@ -236,7 +236,7 @@ def _is_placed(member: Server) -> bool:
     return member.is_running and bool(member.timeline and member.position)
 
 
-def _failover(servers: Servers, *, may_pass_over: bool = False) -> Command | None:
+def _failover(servers: ScopeServers, *, may_pass_over: bool = False) -> Command | None:
     """Return the failover to the member that is furthest ahead, unless Patroni would refuse it."""
     placed = [each for each in servers.members if _is_placed(each) and servers.is_confirmed(each)]
     if may_pass_over:
@@ -249,7 +249,7 @@ def _failover(servers: Servers, *, may_pass_over: bool = False) -> Command | Non
     return servers.patronictl(best.name, "failover", "--candidate", best.name, "--force")
 
 
-def _lossy_failover(servers: Servers) -> Remedy:
+def _lossy_failover(servers: ScopeServers) -> Remedy:
     """Return the failover that gives up the missing servers, unless one of them is within reach."""
     is_pending = any(each.has_data and not _is_placed(each) for each in servers.members)
     if is_pending or not all(each.may_be_gone for each in servers.absent):
@@ -261,7 +261,7 @@ def _lossy_failover(servers: Servers) -> Remedy:
     return Remedy(words, failover=command)
 
 
-def _bring_back_primary_first(servers: Servers) -> Cure | None:
+def _bring_back_primary_first(servers: ScopeServers) -> Cure | None:
     """Bring servers back so that no replica wins the election by an earlier start."""
     absent, last = servers.absent, last_primary(servers)
     if own := [each for each in absent if last and each.name == last]:

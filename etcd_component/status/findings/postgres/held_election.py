@@ -14,7 +14,7 @@ from etcd_component.shared.diagnosis.finding_type import (
 from etcd_component.shared.patroni.election_hold import HOW_TO_END
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres import cures
-from etcd_component.status.findings.postgres.servers import Servers
+from etcd_component.status.findings.postgres.servers import ScopeServers
 from etcd_component.status.findings.postgres.view import PostgresView, is_plain
 from etcd_component.status.results import StatusFinding
 from etcd_component.text.words import join_words, some_of
@@ -41,7 +41,7 @@ def hold_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
     """Report a blocked election, with the position of each member and the way to end it."""
     if scope.prefix not in view.reading.held:
         return
-    servers = Servers(scope, view)
+    servers = ScopeServers(scope, view)
     cure = cures.Cure(NO_REMEDY) if view.etcd.raised else cures.cure_block(servers)
     cure = cure or _explain_choice(servers)
     sentences = (
@@ -60,7 +60,7 @@ def hold_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
     )
 
 
-def _explain_choice(servers: Servers) -> cures.Cure:
+def _explain_choice(servers: ScopeServers) -> cures.Cure:
     """Leave the choice to the reader, who alone knows all servers."""
     scope, view = servers.scope, servers.view
     cause = some_of(each.reason for each in servers.absent)

@@ -17,7 +17,7 @@ from etcd_component.shared.diagnosis.finding_type import (
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres import cures
-from etcd_component.status.findings.postgres.servers import Servers
+from etcd_component.status.findings.postgres.servers import ScopeServers
 from etcd_component.status.findings.postgres.view import PostgresView, is_plain
 from etcd_component.status.results import StatusFinding
 from etcd_component.text.words import join_words, some_of
@@ -109,7 +109,7 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]
 
 
 def _advise_resume(scope: Scope, view: PostgresView) -> Remedy:
-    if steps := cures.end_pause(Servers(scope, view)):
+    if steps := cures.end_pause(ScopeServers(scope, view)):
         return Remedy("once the pause is no longer needed, {steps}", steps=steps)
     # Advise a check before the resume. If Patroni resumes while the primary is cut off, a replica
     # promotes itself to a second primary.
@@ -173,9 +173,9 @@ def _find_cure(kind: FindingType, scope: Scope, view: PostgresView) -> cures.Cur
     if view.etcd.raised or (kind in CUT_OFF and has_no_client(scope, view)):
         return None
     if kind in {SILENT, NO_MEMBERS}:
-        return cures.cure_silence(Servers(scope, view))
+        return cures.cure_silence(ScopeServers(scope, view))
     has_database = kind is NO_LEADER and scope.system_id
-    return cures.cure_no_leader(Servers(scope, view)) if has_database else None
+    return cures.cure_no_leader(ScopeServers(scope, view)) if has_database else None
 
 
 def _advise_on_prefix(scope: Scope, view: PostgresView) -> Remedy:

@@ -28,7 +28,7 @@ class Absence:
 
 
 @dataclass(frozen=True)
-class Servers:
+class ScopeServers:
     """A scope's members, compared with the machines in the `hosts` of its clients."""
 
     scope: Scope
