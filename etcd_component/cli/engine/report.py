@@ -58,6 +58,11 @@ class ProgressReport:
         """The deleted clusters and monitors, which the Pulumi program does not report."""
         self._stack = stack
         self._counts: Mapping[str, int] = {}
+        self._is_cut_short = False
+        """Whether a resource has failed, or the run was cancelled.
+
+        The program does not learn of either during the deletions.
+        """
 
     def read_error(self, line: str) -> None:
         """Handle a line of Pulumi's standard error."""
@@ -97,6 +102,7 @@ class ProgressReport:
     def _handle_engine_message(self, text: str) -> None:
         terminal.paragraphs(text)
         if _CANCELLING in text:
+            self._is_cut_short = True
             self._steps.cancel()
 
     def _handle_policy(self, policy: Mapping[str, Any]) -> None:
@@ -142,6 +148,8 @@ class ProgressReport:
         if is_our_step(urn) and (event.get("ephemeral") or severity == "info"):
             self._warn(self._steps.read(urn, text))
             return
+        is_of_resource = bool(urn) and resource_types.of_urn(urn) != "pulumi:pulumi:Stack"
+        self._is_cut_short |= is_of_resource and severity == "error"
         # Record the error, so that a lost connection is explained at the end. Skip that during a
         # destroy, because the command `destroy` prints its own explanation.
         if severity == "error" and is_our_step(urn) and not self._is_destroy:
@@ -150,7 +158,7 @@ class ProgressReport:
             self._warn(self._steps.fail(urn, failure[2]))
             self._errors.add_failed_command(urn, failure[1], failure[2])
             return
-        if urn and resource_types.of_urn(urn) != "pulumi:pulumi:Stack":
+        if is_of_resource:
             text = f"{subject_of(urn)}: {text}"
         if severity == "error":
             self._steps.abandon(urn)
@@ -190,7 +198,7 @@ class ProgressReport:
             for change in listed:
                 if not changes.is_ours(change.urn):
                     terminal.paragraphs(change.line(is_preview=True))
-        is_applied = not status or self._messages.fails_when_applied
+        is_applied = not status or (self._messages.fails_when_applied and not self._is_cut_short)
         outcome = "\n\n".join(filter(None, self._outcome(is_applied=is_applied)))
         if outcome:
             terminal.paragraphs(("" if self._is_preview else "\n") + outcome)

@@ -228,7 +228,7 @@ class Deliveries:
 
         def explain(is_applied: bool) -> Iterator[str]:
             if is_applied:
-                text = f"Cluster {context.cluster.name}: the steps and deletions have finished."
+                text = f"Cluster {context.cluster.name}: the steps have finished."
                 display.show(Message(text, code=FAILS_WHEN_APPLIED, rank=Rank.NOTE))
                 failure = closing_lines.describe_failure(self._plan, lasting, done)
                 yield render(join(": ", [context.plan.place, failure]), context.cluster.terms)

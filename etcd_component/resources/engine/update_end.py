@@ -106,7 +106,8 @@ class UpdateEnd:
     def after(self, entry: After, hook: Callable[[bool], Iterable[str]]) -> None:
         """Call `hook` after the deletions, with whether the update was applied without an error.
 
-        It returns its reasons to fail the update, each with a remedy.
+        A failed deletion is no such error, because the engine responds as after a success. The hook
+        returns its reasons to fail the update, each with a remedy.
         """
         self._add(entry, lambda is_applied: [*hook(is_applied)])
 

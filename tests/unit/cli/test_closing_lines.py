@@ -16,6 +16,7 @@ from etcd_component.advice.message import (
 from etcd_component.cli.engine.messages import Messages
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.progress import Progress
+from etcd_component.model import resource_types
 from etcd_component.plan.patroni import demotions, rule
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.reporter import Reporter
@@ -37,13 +38,15 @@ def update(monkeypatch, capsys):
 
     run_under_cli(monkeypatch)
 
-    def run(*edit, status=0, is_in_doubt=False, code=""):
+    def run(*edit, status=0, is_in_doubt=False, code="", event=None):
         stack, reporter = in_run(planned(*edit), is_preview=False), Reporter(None)
         monkeypatch.setattr(pulumi, "info", partial(send, "info"))
         monkeypatch.setattr(pulumi, "warn", partial(send, "warning"))
         reporter.show_client_notices(stack)
         reporter.warn(*demotions.warn_of_possible(stack), *rule.warnings(stack))
         display.summary("The outcome.", on_success="The outcome. All is done.")
+        if event:
+            report.read_event(json.dumps(event))
         if is_in_doubt:
             display.summary("Another primary.", Rank.URGENT, code=code)
         above = capsys.readouterr().out
@@ -74,6 +77,32 @@ def test_an_update_that_fails_only_for_a_primary_is_told_as_done(update, code):
     _, closing = update(used(), NEW_ROOT, status=1, is_in_doubt=True, code=code)
     assert ("All is done." in closing) is bool(code)
     assert "demotes its primary" in closing
+
+
+def error_of(kind, name, text):
+    urn = f"urn:pulumi:prod::etcd::{kind}::{name}"
+    return {"diagnosticEvent": {"urn": urn, "severity": "error", "message": text}}
+
+
+LEAVE = f"{resource_types.CLUSTER}${resource_types.INSTANCE}$command:remote:Command"
+
+
+@pytest.mark.parametrize(
+    ("event", "is_done"),
+    [
+        (error_of("pulumi:pulumi:Stack", "etcd-prod", "access still works"), True),
+        (error_of(LEAVE, "etcd-3-member", 'exit status 1: running "leave": no quorum'), False),
+        (error_of(LEAVE, "etcd-3-member", "dial tcp: i/o timeout"), False),
+        (error_of("aws:ec2/instance:Instance", "db-2", "it is protected"), False),
+        ({"stdoutEvent": {"message": "^C received; cancelling."}}, False),
+    ],
+    ids=["the program", "a command", "a connection", "another resource", "Ctrl-C"],
+)
+def test_an_update_whose_deletions_stop_is_not_told_as_done(update, event, is_done):
+    """The engine tells the program that the deletions have ended, but not how."""
+    failure = {"status": 1, "is_in_doubt": True, "code": FAILS_WHEN_APPLIED}
+    _, closing = update(used(), NEW_ROOT, event=event, **failure)
+    assert ("All is done." in closing) is is_done
 
 
 @pytest.mark.parametrize("rank", [Rank.NOTE, Rank.URGENT])
