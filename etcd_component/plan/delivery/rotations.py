@@ -54,7 +54,9 @@ def build_plan(
 
 def recorded_access_to_end(previous: ClusterRecord) -> dict[str, Hold]:
     """Return `access_to_end` for each rotation that the last update left open, by client."""
-    recorded, users = previous.pki.revocations, previous.declared.get("users", {})
+    # After an interrupted update, only the new certificate shows that a password login was to end.
+    replaced = {name for name, each in previous.pki.clients.items() if each.login == "certificate"}
+    recorded, users = previous.pki.revocations, {*previous.declared.get("users", ())} - replaced
     revoked = _serials(previous, recorded.labels).union(*recorded.ended.values())
     rotations = previous.access.rotations.unfinished
     return {each.client: access_to_end(each, users, revoked) for each in rotations}

@@ -222,3 +222,25 @@ def test_the_update_and_the_status_agree_on_access_that_was_to_end(edit, users, 
         plan = plan_of(parse(state), model(**edit)).delivery
         assert access_to_end(*plan.rotations.unfinished, plan.users, plan.revoked) == expected
     assert recorded_access_to_end(record_of(parse(held(**edit)))) == {"tool": expected}
+
+
+BY_CERTIFICATE = {"login": "certificate", "password": None}
+
+
+@pytest.mark.parametrize(
+    ("before", "edit"),
+    [
+        ({}, {"password": NEW}),
+        ({}, {"cert_generation": 2, "revoked": (1,)}),
+        ({}, {"name": "next"}),
+        ({}, BY_CERTIFICATE),
+        (BY_CERTIFICATE, {}),
+    ],
+)
+def test_the_status_counts_access_that_a_killed_update_was_to_end(before, edit):
+    start, wanted = first(kind="generic", **before), model(kind="generic", **edit)
+    state = up(wanted, start)
+    former = resource(start, resource_types.CLUSTER, "etcd")
+    resource(state, resource_types.CLUSTER, "etcd").update(former)
+    ending = recorded_access_to_end(record_of(parse(state)))
+    assert bool(ending["tool"]) is (edit != {"password": NEW})
