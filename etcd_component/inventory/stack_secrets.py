@@ -162,10 +162,12 @@ def check_site(
         if not _has_entry_for(cluster, path[1:]):
             continue
         reason = f"{own.location} replaces all secrets of the site file"
-        fix = Text(
-            "it with {pulumi:config set --secret --path '{key}'}",
-            key=path_text(_SETTING, *path),
+        command = Text(
+            "{pulumi:config set --secret --path '{key}'}", key=path_text(_SETTING, *path)
         )
+        fix = Text("it with {command}", command=command)
+        if path[1:] == _PASSPHRASE and cluster.settings.backup_is_default:
+            fix = Text("{etcd_backup} to true, and its passphrase with {command}", command=command)
         if path[1:] == _PASSPHRASE and _loses_encryption(cluster, site):
             before = cluster.previous.declared.get("backup")
             if cluster.previous.available and (not before or before.get("recipients")):
@@ -194,7 +196,7 @@ def _loses_encryption(cluster: ClusterBuilder, site: Located) -> bool:
 def _has_entry_for(cluster: ClusterBuilder, path: _Path) -> bool:
     """Return whether the inventory has the user, target or other entry that owns a secret."""
     entry = {name: located.value for name, located in cluster.group.vars.items()}
-    entry["etcd_backup"] = _backup_fields(entry.get("etcd_backup", False))
+    entry["etcd_backup"] = _backup_fields(entry.get("etcd_backup", bool(cluster.settings.backup)))
     for key in path[:-1]:
         if not isinstance(child := entry.get(key), Mapping):
             return False

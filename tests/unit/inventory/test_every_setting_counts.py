@@ -207,8 +207,11 @@ def test_losing_the_sites_passphrase_is_refused_unless_backups_were_unencrypted(
             load(on, environ=environ, previous=previous, **own)
     (warning,) = load(on, environ=environ, previous=unencrypted, **own).warnings
     assert "backups are not encrypted" in warning
+    for previous in (LastUpdate(), encrypted):
+        with pytest.raises(InvalidInventory, match=r"not be encrypted.*set etcd_backup to true"):
+            load({}, environ=environ, previous=previous, **own)
     # To set it would be an error.
-    assert load({}, environ=environ, previous=LastUpdate(), **own).warnings == ()
+    assert not load({"etcd_backup": False}, environ=environ, previous=LastUpdate(), **own).warnings
 
 
 @pytest.mark.parametrize("name", [*(each.name for each in SETTINGS), "etcd_safeguard"])
