@@ -26,6 +26,24 @@ class Rows:
         self._pool = ThreadPoolExecutor(1)
         self._writer = self._pool.submit(self._write)
 
+    def insert_many(self, count: int) -> None:
+        """Commit so many rows on the primary at once."""
+        leader = self._pair.leader
+        rows = self._on_primary(
+            "insert into written select md5(random()::text)"  # noqa: S608
+            f" from generate_series(1, {count}) returning id"
+        ).split()
+        assert leader
+        assert len(rows) == count, rows[:50]
+        self.committed.update(dict.fromkeys(rows, leader))
+
+    def keep_only_those_on(self, number: int) -> None:
+        """Give up the rows that this server lacks, because the other is gone for good."""
+        kept = set(self._pair.sql_on(number, "select id from written").split())
+        assert kept & set(self.committed), f"node{number} shows no row: {kept}"
+        for row in set(self.committed) - kept:
+            del self.committed[row]
+
     def lost(self) -> set[str]:
         """Return the committed rows that the primary lacks, as it does after two primaries."""
         expected = set(self.committed)

@@ -20,8 +20,11 @@ from etcd_component.etcd_api import minors
 Remedy = tuple[Step, ...]
 """Steps that are taken one after another."""
 
+POSTGRES = "postgres"
+"""The section of `status --json` with the findings and the Fix for PostgreSQL."""
 UNDO = Manual(Action.UNDO_EDIT, "undo the edit")
 REMOVE_MEMBER = Manual(Action.OTHER, "remove the members that are down")
+ADD_SUCCESSOR = Manual(Action.OTHER, "add its successor")
 _INDEFINITE = {Action.LOOK.value, Action.DECIDE.value, Action.REFER.value}
 _INSTANCE = r"(etcd-\d+)\b(?:(?!etcd-\d).)*?"
 """The instance that is named last before a phrase."""
@@ -81,30 +84,56 @@ _CURES: Mapping[str, Callable[[re.Match[str]], Remedy]] = {
 }
 
 
-def closing_fix(text: str) -> Remedy:
-    """The Fix in the output of `etcd-cluster status --json`, without steps that change nothing."""
-    steps = (step for cluster in _clusters(text) for step in cluster["fix"])
+def closing_fix(text: str, section: str = "") -> Remedy:
+    """The Fix in the output of `etcd-cluster status --json`, without steps that change nothing.
+
+    It is the Fix for etcd, or that of a section such as POSTGRES.
+    """
+    steps = (step for each in _sections(text, section) for step in each["fix"])
     return tuple(_step(each) for each in steps if each.get("action") not in _INDEFINITE)
 
 
-def problems(text: str) -> tuple[str, ...]:
-    """The keys of the problems in that output, each with its member."""
-    found = (each for cluster in _clusters(text) for each in cluster["findings"])
-    names = (f"{each['member']} {each['key']}".strip() for each in found if not each["note"])
-    return tuple(sorted(names))
+def problems(text: str, section: str = "") -> tuple[str, ...]:
+    """The keys of the problems in that output, each with its member if it has one."""
+    found = (each for part in _sections(text, section) for each in part["findings"])
+    names = (f"{each.get('member', '')} {each['key']}" for each in found if not each["note"])
+    return tuple(sorted(map(str.strip, names)))
 
 
-def _clusters(text: str) -> list[dict[str, Any]]:
-    return [*json.loads(text).get("clusters", ())] if text.startswith("{") else []
+def without_server(text: str) -> Remedy:
+    """What that output advises if a database server cannot be started again."""
+    return tuple(
+        _step(step) for each in _sections(text, POSTGRES) for step in each.get("alternative", ())
+    )
+
+
+def without_member(text: str) -> Remedy:
+    """What the plain `etcd-cluster status` advises if a machine of etcd cannot be started again."""
+    found = re.search(r"^Only if (.*?):\n((?: {4}[^\n]*\n)+)", text, re.MULTILINE | re.DOTALL)
+    if not found:
+        return ()
+    steps: list[Step] = [ADD_SUCCESSOR] if ADD_SUCCESSOR.words in " ".join(found[1].split()) else []
+    for key, value in yaml.safe_load(found[2]).items():
+        if seq := value.pop("etcd_seq", None):
+            steps += [Edit(name, each, f"etcd-{seq}") for name, each in value.items()]
+        else:
+            steps.append(Edit(key, value))
+    return *steps, UP
+
+
+def _sections(text: str, name: str) -> list[dict[str, Any]]:
+    clusters = json.loads(text).get("clusters", ()) if text.startswith("{") else ()
+    return [each[name] for each in clusters if name in each] if name else [*clusters]
 
 
 def _step(fields: Mapping[str, Any]) -> Step:
     if fields["kind"] == "edit":
         value = EditKind(fields["change"]) if fields["value"] is None else fields["value"]
         return Edit(fields["parameter"], value, fields["instance"])
+    place = fields["instance"], fields.get("server", "")
     if fields["kind"] == "command":
-        return Command(fields["line"], fields["instance"])
-    return Manual(Action(fields["action"]), fields["words"], fields["instance"])
+        return Command(fields["line"], *place)
+    return Manual(Action(fields["action"]), fields["words"], *place)
 
 
 def errors_of(text: str) -> str:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import itertools
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
@@ -12,12 +14,16 @@ from dev.pairs.faults import Injected
 from dev.pairs.messages import Remedy
 from dev.pairs.scene import Scene
 from dev.walk.invariants import ADVICE, Violation, require_soon
-from etcd_component.advice.remedy import UP
+from etcd_component.advice.remedy import UP, Action, Manual, Step
 
 ROUNDS = 5
 """How many remedies a person tries before giving up."""
 PATIENCE = 20
 """Seconds in which a cure must show in the status."""
+FIXES = 4
+"""How many Fixes the recovery from a disaster may take."""
+RECOVERY = 90
+"""Seconds in which a Fix must show after a disaster: keys expire, and PostgreSQL starts."""
 _MEASURED = "for live data|of that is history"
 """What a defragmentation says that has left the database full."""
 
@@ -44,19 +50,49 @@ class _Advice:
         return has_own_remedy or not self.fix
 
 
-class OnCall:
-    """Follows the closing Fix of the status, or the remedy of a refused edit, and nothing else."""
+class _Person:
+    """Tries a limited number of remedies, and none twice in the same situation."""
 
-    def __init__(self, scene: Scene, fault: Injected) -> None:
-        """Nothing is tried yet."""
-        self._scene, self._fault = scene, fault
-        self._tried: list[object] = []
-        self._advice, self._is_content, self._is_observed = _Advice(), False, True
+    def __init__(self, scene: Scene, limit: int) -> None:
+        self._scene, self._limit = scene, limit
+        self._tried: list[tuple[tuple[str, ...], Remedy, object]] = []
 
     @property
     def rounds(self) -> int:
         """How many remedies were followed."""
         return len(self._tried)
+
+    def _can_take(self, step: Step) -> bool:
+        return steps.can_take(self._scene, step)
+
+    def _begin_round(self, problems: tuple[str, ...], remedy: Remedy, seen: str) -> None:
+        """Count a remedy as tried. Raises Violation if it cannot help."""
+        seen = f"after {self.rounds} rounds {seen}"
+        if not remedy:
+            raise Violation(ADVICE, f"no step is advised {seen}")
+        attempt = problems, remedy, self._scene.cluster
+        if attempt in self._tried or self.rounds == self._limit:
+            raise Violation(ADVICE, f"{remedy} leads nowhere {seen}")
+        for step in remedy:
+            if not self._can_take(step):
+                raise Violation(ADVICE, f"{step} cures nothing here, {seen}")
+        self._tried.append(attempt)
+        self._scene.note(f"round {self.rounds}: {remedy}")
+
+
+def _failure(step: Step, outcome: Outcome) -> Violation:
+    error = messages.errors_of(outcome.text)[:600]
+    return Violation(ADVICE, f"{step} was advised, and has failed: {error}")
+
+
+class OnCall(_Person):
+    """Follows the closing Fix of the status, or the remedy of a refused edit, and nothing else."""
+
+    def __init__(self, scene: Scene, fault: Injected) -> None:
+        """Nothing is tried yet."""
+        super().__init__(scene, ROUNDS)
+        self._fault = fault
+        self._advice, self._is_content, self._is_observed = _Advice(), False, True
 
     def follow(self, outcome: Outcome) -> None:
         """Go on from the outcome of the next step. Raises Violation."""
@@ -68,7 +104,6 @@ class OnCall:
                 self._fault.require_harmless()
             if not self._advice.steps:
                 return
-            scene.note(f"round {self.rounds}: {self._advice.steps}")
             outcome = self._take_steps()
         if "make room first" in " ".join(scene.log[-1].split()):
             troubles.make_room(scene)  # The former tool has a cluster that takes no writes.
@@ -98,16 +133,10 @@ class OnCall:
         self._is_content = not status.status
         if self._is_content and not remedy:
             return
-        seen = f"after {self.rounds} rounds {problems}; {error[:600]}"
-        if not remedy:
-            raise Violation(ADVICE, f"no step is advised {seen}")
-        attempt = problems, remedy, scene.cluster
-        if attempt in self._tried or self.rounds == ROUNDS:
-            raise Violation(ADVICE, f"{remedy} leads nowhere {seen}")
-        for step in remedy:
-            if not (self._fault.is_cured_by(step) or steps.can_take(scene, step)):
-                raise Violation(ADVICE, f"{step} cures nothing here, {seen}")
-        self._tried.append(attempt)
+        self._begin_round(problems, remedy, f"{problems}; {error[:600]}")
+
+    def _can_take(self, step: Step) -> bool:
+        return self._fault.is_cured_by(step) or super()._can_take(step)
 
     def _take_steps(self) -> Outcome:
         """Returns the outcome of a step that has failed, if that is excused. Raises Violation."""
@@ -117,6 +146,67 @@ class OnCall:
             elif (outcome := steps.take(self._scene, step)).status:
                 if self._advice.excuses_failure(has_own_remedy=bool(self._own_remedy(outcome))):
                     return outcome
-                error = messages.errors_of(outcome.text)[:600]
-                raise Violation(ADVICE, f"{step} was advised, and has failed: {error}")
+                raise _failure(step, outcome)
         return Outcome(0, "")
+
+
+class OnCallInDisaster(_Person):
+    """Follows the Fix for etcd, then that for PostgreSQL, and waits while neither is new."""
+
+    def __init__(self, scene: Scene, require_recovered: Callable[[], None]) -> None:
+        """`require_recovered` raises Violation unless PostgreSQL itself is well."""
+        super().__init__(scene, FIXES)
+        self._require_recovered = require_recovered
+        self._remedy: Remedy = ()
+
+    def follow(self) -> None:
+        """Go on until the status exits with 0 and PostgreSQL is well. Raises Violation."""
+        while True:
+            self._scene.settle()
+            require_soon(self._read_advice, RECOVERY)
+            if not self._remedy:
+                return
+            for step in self._remedy:
+                if (outcome := steps.take(self._scene, step)).status:
+                    raise _failure(step, outcome)
+
+    def _read_advice(self) -> None:
+        """Begin the next round, unless all is well. Raises Violation if advice leads nowhere."""
+        status, self._remedy = self._scene.status(), ()
+        text, seen = status.text, f"exit status {status.status}"
+        if not status.status:
+            try:
+                self._require_recovered()
+            except Violation as violation:
+                seen += f", but not {violation}"
+            else:
+                return
+        of_etcd, of_postgres = messages.problems(text), messages.problems(text, messages.POSTGRES)
+        problems, remedy = of_etcd, self._feasible(messages.closing_fix(text), self._without_member)
+        if not remedy:
+            fix = messages.closing_fix(text, messages.POSTGRES)
+            problems, remedy = (
+                of_postgres,
+                self._feasible(fix, lambda: messages.without_server(text)),
+            )
+        self._begin_round(problems, remedy, f"{of_etcd + of_postgres}; {seen}")
+        self._remedy = remedy
+
+    def _without_member(self) -> Remedy:
+        return messages.without_member(self._scene.command("status").text)
+
+    def _feasible(self, fix: Remedy, alternative: Callable[[], Remedy]) -> Remedy:
+        """Return what can be done of a Fix, which may ask for a machine that cannot return."""
+        is_impossible = partial(steps.needs_gone_machine, self._scene)
+        if not any(map(is_impossible, fix)):
+            return fix
+        # Machines can be started in any order, but any other step may depend on those before it.
+        before = (*itertools.takewhile(lambda step: not is_impossible(step), fix),)
+        starts = (
+            step for step in fix[len(before) :] if _is_start(step) and not is_impossible(step)
+        )
+        return (*before, *starts) or alternative()
+
+
+def _is_start(step: Step) -> bool:
+    return isinstance(step, Manual) and step.action is Action.START_MACHINE

@@ -58,6 +58,8 @@ class Story:
     """Whether the last command was a destroy, and has succeeded."""
     stays_with_former_tool: bool = False
     """Whether that destroy has left a cluster that must serve on."""
+    gone: frozenset[int] = frozenset()
+    """The machines that can never be started again."""
 
 
 @dataclass(frozen=True)
@@ -253,14 +255,19 @@ class Scene:
             text = "\n".join(
                 f"{each['verdict']}\n"
                 + "\n".join(map(json.dumps, [*each["findings"], each["fix"]]))
-                for each in json.loads(text).get("clusters", ())
+                for cluster in json.loads(text).get("clusters", ())
+                for each in filter(None, (cluster, cluster.get("postgres")))
             )
         self.note(f"$ etcd-cluster status --json: exit {outcome.status}", text or outcome.text)
         return outcome
 
     def shell(self, seq: int, script: str) -> Outcome:
         """Run a script as root on the machine of an instance."""
-        number = number_of(self.machine_of(seq))
+        return self.shell_on(self.machine_of(seq), script)
+
+    def shell_on(self, position: int, script: str) -> Outcome:
+        """Run a script as root on a machine."""
+        number = number_of(position)
         done = self.site.lab.exec(number, "env", SHORT_WAITS, "sh", "-c", script, check=False)
         return self.logged(
             f"{script} (node{number})", Outcome(done.returncode, done.stdout + done.stderr)
@@ -270,6 +277,10 @@ class Scene:
     def machine_of(seq: int) -> int:
         """The position of an instance's machine: no cell uses a machine for two instances."""
         return seq - 1
+
+    def machine_at(self, address: str) -> int:
+        """The position of the machine with this address."""
+        return next(each for each in self.machines.all if self.machines.address(each) == address)
 
     @contextmanager
     def _stopping(self, stop: Point | None) -> Iterator[None]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dev.driver.run import Outcome
 from dev.pairs import troubles
-from dev.pairs.messages import REMOVE_MEMBER
+from dev.pairs.messages import ADD_SUCCESSOR, REMOVE_MEMBER
 from dev.pairs.operations import raised_quota
 from dev.pairs.scene import Scene
 from dev.walk.model import Cluster
@@ -29,12 +29,20 @@ def can_take(scene: Scene, step: Step) -> bool:
         return bool(_machines_to_start(scene, step))
     if step.action is Action.UNDO_EDIT:
         return len(scene.story.inventories) > 1
-    return step.action in _BY_HAND or step == REMOVE_MEMBER
+    return step.action in _BY_HAND or step in (REMOVE_MEMBER, ADD_SUCCESSOR)
+
+
+def needs_gone_machine(scene: Scene, step: Step) -> bool:
+    """Whether a step is to start machines, of which none can return."""
+    if not (isinstance(step, Manual) and step.action is Action.START_MACHINE):
+        return False
+    off = _machines_that_are_off(scene, step)
+    return bool(off) and off <= scene.story.gone
 
 
 def _can_run(scene: Scene, command: Command) -> bool:
-    if command.instance:
-        return scene.machine_of(_seq(command)) in scene.machines.running
+    if not command.is_local:
+        return _machine(scene, command) in scene.machines.running
     if "destroy" in command.line:
         story = scene.story
         return story.asked_destroy or story.asked_hand_back or story.stays_with_former_tool
@@ -42,8 +50,18 @@ def _can_run(scene: Scene, command: Command) -> bool:
 
 
 def _machines_to_start(scene: Scene, step: Manual) -> set[int]:
-    named = [_seq(step)] if step.instance else scene.cluster.hosts
-    return {*map(scene.machine_of, named)} - {*scene.machines.running}
+    return _machines_that_are_off(scene, step) - scene.story.gone
+
+
+def _machines_that_are_off(scene: Scene, step: Manual) -> set[int]:
+    if step.instance or step.server:
+        return {_machine(scene, step)} - {*scene.machines.running}
+    return {*map(scene.machine_of, scene.cluster.hosts)} - {*scene.machines.running}
+
+
+def _machine(scene: Scene, step: Command | Manual) -> int:
+    """The position of the database server or the instance that a step names."""
+    return scene.machine_at(step.server) if step.server else scene.machine_of(_seq(step))
 
 
 def take(scene: Scene, step: Step) -> Outcome:
@@ -54,8 +72,8 @@ def take(scene: Scene, step: Step) -> Outcome:
         _by_hand(scene, step)
     elif step == UP:
         return scene.up()
-    elif step.instance:
-        return scene.shell(_seq(step), step.line)
+    elif not step.is_local:
+        return scene.shell_on(_machine(scene, step), step.line)
     else:
         _, name, *options = step.line.split()
         if name != "destroy":
@@ -91,6 +109,8 @@ def _by_hand(scene: Scene, step: Manual) -> None:
         troubles.delete_large(scene)
     elif step == REMOVE_MEMBER:
         troubles.remove_silent_members(scene)
+    elif step == ADD_SUCCESSOR:
+        scene.edit(scene.cluster.adding(scene.machine_of(scene.cluster.last + 1)))
     elif action is Action.MAKE_ROOM:
         troubles.make_room(scene)
     elif action is Action.USE_FORMER_TOOL:

@@ -137,6 +137,13 @@ def nodes(lab: Lab) -> Lab:
     return lab
 
 
+@pytest.fixture(scope="module")
+def lab_of_file(lab: Lab) -> Lab:
+    """The lab, for a file that prepares the nodes itself, once for all its tests."""
+    _shared.clear()
+    return lab
+
+
 @pytest.fixture
 def three(lab: Lab, project: Project, request: pytest.FixtureRequest) -> Iterator[Stack]:
     """A running cluster of three, created through a user with sudo.

@@ -1,0 +1,167 @@
+"""Drills: a disaster strikes etcd and a real Patroni, and the person on call follows the status."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from dev.clients.patroni import SHORT_TIMES, Pair
+from dev.clients.patroni_layouts import DIRECTORY
+from dev.clients.rows import Rows
+from dev.lab import Lab
+from dev.pairs.on_call import OnCallInDisaster
+from dev.pairs.operations import FIRST
+from dev.pairs.scene import Saved, Scene
+from dev.walk.damage import number_of
+from dev.walk.invariants import NO_ROW_LOST, Violation, require
+
+SERVERS = (5, 6)
+"""Positions of the database servers, after the five machines for etcd."""
+ONE_PRIMARY = "one primary"
+NO_PAUSE = "no pause"
+_BEYOND_LAG_LIMIT = 20_000
+"""Rows whose WAL exceeds Patroni's default `maximum_lag_on_failover`."""
+
+
+class Drill:
+    """A running cluster with a primary, a replica and a writer, and the means to harm them."""
+
+    def __init__(self, scene: Scene, pair: Pair) -> None:
+        """The replica must stream. Rows are written from now until `close`."""
+        self.scene, self.pair = scene, pair
+        self.rows = Rows(pair)
+        self.primary, self.replica = sorted(SERVERS, key=lambda each: not self._is_primary(each))
+        """Positions of the servers, by their roles before the disaster."""
+        pair.eventually("a row on the replica", lambda: self._has_rows(self.replica))
+
+    @contextmanager
+    def lagging(self) -> Iterator[None]:
+        """Meanwhile the replica does not reach the primary, and is too far behind to take over."""
+        lab, primary = self.pair.lab, number_of(self.primary)
+        lab.cut(number_of(self.replica), primary)
+        try:
+            self.pair.sql_on(
+                primary, "select pg_terminate_backend(pid, 20000) from pg_stat_replication"
+            )
+            self.write_rows()
+            yield
+        finally:
+            lab.heal(primary)
+
+    def write_rows(self) -> None:
+        """Commit many rows, and wait until the leader has published its position."""
+        self.rows.insert_many(_BEYOND_LAG_LIMIT)
+        leader = Pair(self.pair.lab, tuple(map(number_of, self._primaries())))
+        for _ in range(2):
+            leader.wait_for_contact()
+
+    def power_off(self, *machines: int) -> None:
+        """Cut the power of machines that can return."""
+        self.scene.note(f"power off: {[*map(number_of, machines)]}")
+        self.scene.machines.kill(machines)
+
+    def lose(self, *machines: int) -> None:
+        """Cut the power of machines that cannot return."""
+        self.power_off(*machines)
+        self.scene.story.gone |= {*machines}
+        if not {*SERVERS}.isdisjoint(machines):
+            (survivor,) = {*SERVERS} - self.scene.story.gone
+            self.rows.keep_only_those_on(number_of(survivor))
+
+    def power_outage(self) -> None:
+        """Cut the power of all machines, and boot them again."""
+        running = self.scene.machines.running
+        self.power_off(*running)
+        self.scene.machines.start(running)
+
+    def run(self, machine: int, script: str) -> None:
+        """Run a script as root, which must succeed."""
+        outcome = self.scene.shell_on(machine, script)
+        assert not outcome.status, outcome.text
+
+    def pause(self) -> None:
+        """Pause Patroni."""
+        self.scene.note("patronictl pause", self.pair.patronictl("pause", "--wait"))
+        assert self._is_paused()
+
+    def wait_for_primary(self, *expected: int) -> None:
+        """Wait until just this server takes writes, or none."""
+        self.pair.eventually(f"the primaries {expected}", lambda: self._primaries() == expected)
+
+    def recover(self) -> int:
+        """Follow the status to the end, and return the number of Fixes. Raises Violation."""
+        on_call = OnCallInDisaster(self.scene, self._require_recovered)
+        on_call.follow()
+        self.rows.stop()
+        if lost := self.rows.lost():
+            raise Violation(NO_ROW_LOST, f"{len(lost)} of {len(self.rows.committed)} are missing")
+        self.rows.insert_many(1)
+        return on_call.rounds
+
+    def _require_recovered(self) -> None:
+        require(ONE_PRIMARY, len(self._primaries()), 1)
+        require(NO_PAUSE, self._is_paused(), expected=False)
+
+    def _primaries(self) -> tuple[int, ...]:
+        return tuple(filter(self._is_primary, SERVERS))
+
+    def _is_primary(self, server: int) -> bool:
+        return self.pair.sql_on(number_of(server), "select pg_is_in_recovery()") == "f"
+
+    def _has_rows(self, server: int) -> bool:
+        return self.pair.sql_on(number_of(server), "select count(*) > 0 from written") == "t"
+
+    def _is_paused(self) -> bool:
+        return "pause: true" in self.pair.patronictl("show-config")
+
+
+Disaster = Callable[[Drill], None]
+"""Causes a disaster, and knows nothing of its cure."""
+
+
+class Drills:
+    """Has a lab to itself, from construction to `close`. All drills boot the same saved disks."""
+
+    def __init__(self, lab: Lab, directory: Path) -> None:
+        """`directory` is empty."""
+        self._pair = pair = Pair(lab, tuple(map(number_of, SERVERS)))
+        lab.up_with_postgres(*pair.numbers)
+        client = {"kind": "patroni", "prefix": "/pg/main/", "hosts": pair.addresses}
+        self.scene = Scene(lab, directory, FIRST.using(etcd_clients={"pg": client}))
+        self._saved: Saved | None = None
+
+    @contextmanager
+    def start(self, log: Path) -> Iterator[Drill]:
+        """Start a new database on the saved cluster. At the end, all commands are in `log`."""
+        scene, pair = self.scene, self._pair
+        scene.log = []
+        try:
+            self._saved = self._saved or self._create()
+            scene.put_back(self._saved)
+            scene.machines.start(SERVERS)
+            scene.settle()
+            pair.start_patroni()
+            drill = Drill(scene, pair)
+            try:
+                yield drill
+            finally:
+                drill.rows.stop()
+        finally:
+            scene.note("Patroni's journals", pair.journals(60))
+            log.write_text("\n".join([*scene.log, ""]))
+
+    def close(self) -> None:
+        """Turn the machines off, and delete the database servers and the saved disks."""
+        self.scene.machines.close()
+        for number in self._pair.numbers:
+            self._pair.lab.remove(number)
+        if self._saved:
+            self._saved.disks.delete()
+
+    def _create(self) -> Saved:
+        """Patroni has its files and has never run, so each drill begins on timeline 1."""
+        self._pair.configure((DIRECTORY, DIRECTORY), **SHORT_TIMES)
+        outcome = self.scene.up()
+        assert not outcome.status, outcome.text
+        return self.scene.save()
