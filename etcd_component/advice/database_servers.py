@@ -97,15 +97,15 @@ class PatroniCommands(NamedTuple):
     @property
     def trial(self) -> str:
         """The `patronictl list` that succeeds only if Patroni's files work for Patroni's user."""
-        return f"timeout 30 runuser -u {shlex.quote(self.user)} -- {self._patronictl} list"
+        return f"timeout 30 runuser -u {shlex.quote(self.user)} -- {self.patronictl} list"
 
     @property
     def restart_in_pause(self) -> str:
         """The steps that restart Patroni while PostgreSQL keeps running."""
         restart = f"run `systemctl restart {self.unit}` there" if self.unit else "restart it"
         return (
-            f"pause it with `{self._patronictl} pause --wait`, {restart}, and once `list` shows"
-            f" every member and the Leader, run `{self._patronictl} resume` until it prints Success"
+            f"pause it with `{self.patronictl} pause --wait`, {restart}, and once `list` shows"
+            f" every member and the Leader, run `{self.patronictl} resume` until it prints Success"
         )
 
     @property
@@ -114,7 +114,8 @@ class PatroniCommands(NamedTuple):
         return f"only if `{self.trial}` prints its table there, {self.restart_in_pause}"
 
     @property
-    def _patronictl(self) -> str:
+    def patronictl(self) -> str:
+        """The beginning of each patronictl command."""
         environment = ["env", *self.variables] if self.variables else []
         option = ["-c", self.config] if self.config else []
         return shlex.join([*environment, "patronictl", *option])

@@ -58,6 +58,13 @@ class ProgramConfiguration(NamedTuple):
         return kind if kind != ETCD3 or self.access.urls or searches else ""
 
     @property
+    def scope_variables(self) -> tuple[str, ...]:
+        """The assignments that name Patroni's scope. A shell lacks the unit's environment."""
+        names = ("PATRONI_NAMESPACE", "PATRONI_SCOPE", *patroni_variables.CITUS)
+        environment = self.installation.environment
+        return tuple(f"{name}={environment[name]}" for name in names if name in self.layers)
+
+    @property
     def conflict(self) -> str:
         """The conflicting settings that keep the program from starting, with the fix; or empty."""
         if not self.is_patroni:

@@ -12,13 +12,11 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from etcd_component.advice.database_servers import AFTER_LEADER, PatroniCommands
-from etcd_component.guest.patroni.patroni_variables import CITUS
 from etcd_component.guest.programs.configuration import ProgramConfiguration
 
 _WORKING_VALUES = (
     "the overriding values if they still work, else those of `etcd-cluster outputs --show-secrets`"
 )
-_SCOPE_VARIABLES = ("PATRONI_NAMESPACE", "PATRONI_SCOPE", *CITUS)
 
 
 def advise(found: ProgramConfiguration, overrides: Sequence[str]) -> str:
@@ -53,23 +51,10 @@ def _list_steps(found: ProgramConfiguration, overrides: Sequence[str]) -> list[s
     if not found.is_patroni:
         correct = f"first put working settings for etcd into {config} ({_WORKING_VALUES})"
         return [correct, f"then {delete}", f"then restart it, but {AFTER_LEADER}"]
-    commands = _build_commands(found, config)
+    unit, user = installation.unit_name, installation.account.name
+    commands = PatroniCommands(config, unit, user, found.scope_variables)
     correct = (
         f"first correct `etcd3` in {config} until `{commands.trial}` prints its table, because"
         f" Patroni exits if it starts with a wrong file (take {_WORKING_VALUES})"
     )
     return [correct, f"then {delete}", f"then {commands.restart_in_pause}"]
-
-
-def _build_commands(found: ProgramConfiguration, config: str) -> PatroniCommands:
-    """Build the commands for this Patroni.
-
-    They include the variables that name the scope, because a shell lacks the unit's environment.
-    """
-    installation = found.installation
-    variables = tuple(
-        f"{name}={installation.environment[name]}"
-        for name in _SCOPE_VARIABLES
-        if name in found.layers
-    )
-    return PatroniCommands(config, installation.unit_name, installation.account.name, variables)

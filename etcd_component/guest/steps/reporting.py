@@ -132,7 +132,11 @@ def _identify(
     if not (found and found.is_patroni):
         return program
     return replace(
-        program, name=found.name, scope=str(found.values.get("scope", "")), prefix=found.keys
+        program,
+        name=found.name,
+        scope=str(found.values.get("scope", "")),
+        prefix=found.keys,
+        variables=found.scope_variables,
     )
 
 

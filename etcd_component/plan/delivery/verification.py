@@ -343,7 +343,8 @@ def _failed_login(who: str, error: str) -> tuple[Reason, str, str]:
 
 def advise_patroni_restart(program: ClientProgram, owner: str = "") -> str:
     """Return the steps that try Patroni's files as their owner, and then restart it in a pause."""
-    return PatroniCommands(program.config, program.unit, owner or "postgres").checked_restart
+    user = owner or "postgres"
+    return PatroniCommands(program.config, program.unit, user, program.variables).checked_restart
 
 
 def _advise_restart(client: Client, program: ClientProgram) -> str:

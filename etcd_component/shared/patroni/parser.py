@@ -114,6 +114,8 @@ def _scope(
         promoted=promoted,
         position=_integer(status.get("optime", keys.get("optime/leader")), 0),
         maximum_lag=_integer(config.get("maximum_lag_on_failover"), Scope.maximum_lag),
+        sync_leader=_text_if_matching(r"[\w.-]{1,253}", sync.get("leader")),
+        quorum=parse_positive(sync.get("quorum"), 0) if str(mode).lower() == "quorum" else 0,
     )
 
 

@@ -63,6 +63,11 @@ class Server:
         return not self.is_running and (self.is_primary or self.role == "demoted")
 
     @property
+    def fails_to_start(self) -> bool:
+        """Whether Patroni has tried to start its PostgreSQL, and has failed."""
+        return self.state.startswith(("start failed", "restart failed"))
+
+    @property
     def has_data(self) -> bool:
         """Whether its data directory holds a database."""
         return self.role != "uninitialized"
@@ -106,6 +111,10 @@ class Scope:
     """The last position that a leader has published, in bytes; 0 if unknown."""
     maximum_lag: int = 1048576
     """The setting `maximum_lag_on_failover`, in bytes."""
+    sync_leader: str = ""
+    """The last leader according to the key `sync`, which needs no `quorum` to be promoted again."""
+    quorum: int = 0
+    """With quorum commit, how many others of `synchronous` a replica must reach to be promoted."""
 
     @property
     def known(self) -> set[str]:
@@ -121,6 +130,22 @@ class Scope:
     def primary(self) -> str:
         """The leader's name, or else that of a member which reports itself as the primary."""
         return self.leader or next((each.name for each in self.servers if each.is_primary), "")
+
+    @property
+    def last_timeline(self) -> int:
+        """The highest timeline that `history` or a member shows."""
+        return max([self.timeline, *(each.timeline for each in self.servers)])
+
+    @property
+    def may_have_stale_leader(self) -> bool:
+        """Whether a member may have succeeded the leader, and would lose its commits at a resume.
+
+        A leader cuts `history` back to its own timeline. On timeline 1, any other former primary
+        still gives it away, because that can only have come later.
+        """
+        timeline = self.leading.timeline if self.leading else 0
+        has_rival = any(each.was_primary and each.name != self.leader for each in self.servers)
+        return 0 < timeline < self.last_timeline or (timeline == 1 and has_rival)
 
     @property
     def is_live(self) -> bool:

@@ -198,6 +198,8 @@ class ClientProgram:
     scope: str = ""
     prefix: str = ""
     """The prefix of Patroni's keys: `/NAMESPACE/SCOPE/`, with Citus `/NAMESPACE/SCOPE/GROUP/`."""
+    variables: tuple[str, ...] = ()
+    """The assignments in Patroni's environment that name its scope, and that patronictl needs."""
     role: str = ""
     """The role according to Patroni's keys in etcd: `leader` or `replica`.
 

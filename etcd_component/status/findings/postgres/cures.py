@@ -25,7 +25,8 @@ _COMPARE = (
     "in a pause, a restart makes any former primary the leader, and a stale one discards later"
     " commits. So run `pg_controldata DATA_DIR` on every server, also on missing ones: the last"
     " primary has the highest timeline in any line, and then the highest checkpoint location."
-    " Start PostgreSQL only there, as in `etcd-cluster help reboot/shut-down-the-whole-cluster`"
+    " If that server is gone for good, the next in this order loses the fewest commits. Start"
+    " PostgreSQL only there, as in `etcd-cluster help reboot/shut-down-the-whole-cluster`"
 )
 _STARTING = {"starting", "restarting"}
 
@@ -80,6 +81,10 @@ def takeover_obstacle(member: Server, scope: Scope) -> str:
         return f"{member.name} lags by {format_size(lag)}, beyond `maximum_lag_on_failover`"
     if not scope.is_in_sync(member):
         return f"{member.name} is no synchronous standby"
+    others = (each for each in scope.servers if each is not member and each.is_running)
+    votes = sum(map(scope.is_in_sync, others))
+    if scope.is_synchronous and votes < scope.quorum and member.name != scope.sync_leader:
+        return f"{member.name} reaches too few standbys for the quorum commit"
     return ""
 
 
@@ -93,17 +98,24 @@ def cure_silence(servers: ScopeServers) -> Cure | None:
 
 def cure_no_leader(servers: ScopeServers) -> Cure | None:
     """Return the cure for a scope with members and no leader; None if the cause is unknown."""
-    scope, members = servers.scope, servers.members
+    scope = servers.scope
     if cure := _await_primary(servers):
         return cure
     if scope.has_pause:
         return _cure_standby(servers) if scope.is_standby else _cure_pause(servers)
+    return _cure_election(servers)
+
+
+def _cure_election(servers: ScopeServers) -> Cure | None:
+    """Return the cure for a scope in which Patroni is free to elect, and has not."""
+    scope, members = servers.scope, servers.members
     running = [each for each in members if each.is_running]
     obstacles = [takeover_obstacle(each, scope) for each in running]
     if not all(obstacles):
         return _wait("Patroni is about to elect one")
     last = last_primary(servers)
-    if any(each.name == last and each.was_primary for each in members):
+    coming = [each for each in members if _is_coming(each)]
+    if any(each.name == last and each.was_primary for each in coming):
         return _wait(f"Patroni has yet to start PostgreSQL on the last primary {last}")
     cure = _bring_back_primary_first(servers)
     if not running:
@@ -112,8 +124,10 @@ def cure_no_leader(servers: ScopeServers) -> Cure | None:
     if cure:
         alternative = cure.alternative or _lossy_failover(servers)
         return Cure(cure.remedy, f"{cause}; {cure.cause}", alternative)
-    if any(each.has_data and not each.is_running for each in members):
+    if coming:
         return _wait(f"{cause}; Patroni has yet to start PostgreSQL on another member")
+    if failing := [each.name for each in members if each.fails_to_start]:
+        return Cure(_find_out_why(failing), cause, _lossy_failover(servers))
     words = f"bring back {last or 'the last primary'} with its data, and start Patroni there"
     return Cure(by_hand(Action.DECIDE, words), cause, _lossy_failover(servers))
 
@@ -150,8 +164,6 @@ def end_pause(servers: ScopeServers) -> Remedy | None:
     scope, view = servers.scope, servers.view
     if not scope.leading or not servers.is_confirmed(scope.leading) or scope.is_paused is None:
         return None
-    if 0 < scope.leading.timeline < max(scope.timeline, *(e.timeline for e in scope.servers)):
-        return None  # A resume would discard the commits of the later timeline.
     if view.etcd.exit or not view.has_served_for(scope.ttl):
         return None
     # Start a stopped Patroni before the resume, because its PostgreSQL may be a second primary.
@@ -161,10 +173,13 @@ def end_pause(servers: ScopeServers) -> Remedy | None:
 
 
 def _await_primary(servers: ScopeServers) -> Cure | None:
+    # A replica may need WAL from the primary to finish its start, and a pause starts no primary.
+    last = last_primary(servers) if servers.scope.has_pause else ""
+    is_last_down = any(each.name == last and each.was_primary for each in servers.members)
     for each in servers.members:
         if each.is_primary and each.is_running:
             return _wait(f"{each.name} runs as the primary, and is about to take the lock")
-        if each.state in _STARTING and (each.was_primary or not servers.absent):
+        if each.state in _STARTING and (each.was_primary or not (servers.absent or is_last_down)):
             return _wait(f"PostgreSQL is starting on {each.name}")
     return None
 
@@ -176,8 +191,7 @@ def _cure_pause(servers: ScopeServers) -> Cure:
     if member and member.was_primary and servers.is_confirmed(member):
         cause += f", and {last} was the last primary"
         if member.state != "stopped":
-            look = f"find out why PostgreSQL does not start on {last}; read {LOG}"
-            return Cure(by_hand(Action.LOOK, look), cause)
+            return Cure(_find_out_why([last]), cause)
         if restart := servers.patronictl(last, "restart", last, "--force"):
             return Cure(_take([restart]), cause)
     if cure := _bring_back(servers.absent):
@@ -188,7 +202,7 @@ def _cure_pause(servers: ScopeServers) -> Cure:
     elif last and not member:
         cause += f", and its last primary {last} is missing"
     elif cure := _start_replicas(servers) or _resume_replicas(servers):
-        return cure._replace(cause=cause)
+        return cure._replace(cause="; ".join(filter(None, (cause, cure.cause))))
     return Cure(by_hand(Action.DECIDE, _COMPARE), cause)
 
 
@@ -206,7 +220,16 @@ def _resume_replicas(servers: ScopeServers) -> Cure | None:
     """Let Patroni elect if it can compare all servers."""
     members = [each for each in servers.members if each.has_data]
     can_elect = servers.are_complete and all(each.is_running for each in members)
-    return _resume(servers) if can_elect and servers.scope.is_paused else None
+    if not (can_elect and servers.scope.is_paused):
+        return None
+    # By default, Patroni compares only positions, so a replica of an earlier timeline could win.
+    winner = max(members, key=lambda each: (each.position, -each.timeline), default=None)
+    latest = max((each.timeline for each in members), default=0)
+    if winner and 0 < winner.timeline < latest:
+        words = "choose the timeline to keep, and save the commits of the other before a failover"
+        cause = f"its members have diverged: {some_of(map(describe_position, members))}"
+        return Cure(by_hand(Action.DECIDE, words), cause, _lossy_failover(servers))
+    return _resume(servers)
 
 
 def _cure_standby(servers: ScopeServers) -> Cure:
@@ -232,6 +255,15 @@ def _resume(servers: ScopeServers) -> Cure | None:
     return next((Cure(_take([each])) for each in commands if each), None)
 
 
+def _find_out_why(names: Sequence[str]) -> Remedy:
+    words = f"find out why PostgreSQL does not start on {some_of(names)}; read {LOG}"
+    return by_hand(Action.LOOK, words)
+
+
+def _is_coming(member: Server) -> bool:
+    return member.has_data and not (member.is_running or member.fails_to_start)
+
+
 def _is_placed(member: Server) -> bool:
     return member.is_running and bool(member.timeline and member.position)
 
@@ -251,7 +283,8 @@ def _failover(servers: ScopeServers, *, may_pass_over: bool = False) -> Command 
 
 def _lossy_failover(servers: ScopeServers) -> Remedy:
     """Return the failover that gives up the missing servers, unless one of them is within reach."""
-    is_pending = any(each.has_data and not _is_placed(each) for each in servers.members)
+    able = (each for each in servers.members if each.has_data and not each.fails_to_start)
+    is_pending = not all(map(_is_placed, able))
     if is_pending or not all(each.may_be_gone for each in servers.absent):
         return NO_REMEDY
     command = _failover(servers, may_pass_over=True)

@@ -109,11 +109,20 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]
 
 
 def _advise_resume(scope: Scope, view: PostgresView) -> Remedy:
+    if scope.may_have_stale_leader:
+        return by_hand(
+            Action.DECIDE,
+            f"do not resume yet: {scope.leader} may be a stale primary, and a resume would discard"
+            " the commits of its successor. Run `pg_controldata DATA_DIR` on every server; if one"
+            f" has a higher timeline in any line, stop PostgreSQL on {scope.leader}, and start it"
+            " there",
+        )
     if steps := cures.end_pause(ScopeServers(scope, view)):
         return Remedy("once the pause is no longer needed, {steps}", steps=steps)
     # Advise a check before the resume. If Patroni resumes while the primary is cut off, a replica
-    # promotes itself to a second primary.
-    resume = "once `patronictl list` shows every member and the Leader, "
+    # promotes itself to a second primary. The key of a dead leader stays listed for one `ttl`.
+    resume = "once `patronictl list` shows every member and the Leader, and still does"
+    resume += f" {scope.ttl} s later, "
     return by_hand(Action.DECIDE, resume + view.advise_patronictl(scope, "patronictl resume"))
 
 

@@ -4,7 +4,7 @@ import shlex
 from dataclasses import dataclass
 from functools import cached_property
 
-from etcd_component.advice.database_servers import FIND_CONFIGURATION
+from etcd_component.advice.database_servers import FIND_CONFIGURATION, PatroniCommands
 from etcd_component.advice.remedy import Action, Command, Manual, Step
 from etcd_component.plan.delivery.verification import own_programs
 from etcd_component.shared.patroni.scope import Scope, Server, slot_name
@@ -58,6 +58,12 @@ class ScopeServers:
             for address, program in self.patronis.values()
             if (absence := self._find_absent_patroni(address, program))
         ]
+        found += [
+            Absence(f"Patroni on {address} may use another DCS", name=each.name)
+            for address, report in self._reports
+            for each in report.programs
+            if each.is_foreign and each.prefix == self.scope.prefix
+        ]
         seen = {address for address, report in self._reports if self._shows_scope(report)}
         unseen = {at: report for at, report in self._reports if at not in seen}
         found += [_describe_unseen(*each) for each in unseen.items() if not self._is_other(each[0])]
@@ -94,14 +100,17 @@ class ScopeServers:
         advertised = (at for each in self.scope.servers if each.name == name for at in each.hosts)
         address, program = self.patronis.get(name) or (next(advertised, ""), ClientProgram())
         parent = self.view.needed_prefix(self.scope)
-        group = ["--group", self.scope.prefix.split("/")[-2]] if parent != self.scope.prefix else []
+        last = self.scope.prefix.split("/")[-2]
+        # The keys show a Citus group only beside those of group 0, which a restore may lack.
+        is_group = last.isdigit() and self.scope.prefix.endswith(f"/{program.scope}/{last}/")
+        group = ["--group", last] if is_group or parent != self.scope.prefix else []
         scope = program.scope or parent.split("/")[-2]
         # patronictl would take such a name for an option, and restart all members.
         if not address or name.startswith("-") or scope.startswith("-") or not scope.isprintable():
             return None
-        config = ["-c", program.config] if program.config else []
-        line = shlex.join(["patronictl", *config, verb, scope, *arguments, *group])
-        return Command(line if config else f"{FIND_CONFIGURATION}; {line}", server=address)
+        commands = PatroniCommands(program.config, program.unit, "root", program.variables)
+        line = f"{commands.patronictl} {shlex.join([verb, scope, *arguments, *group])}"
+        return Command(line if program.config else f"{FIND_CONFIGURATION}; {line}", server=address)
 
     def _find_absent_patroni(self, address: str, program: ClientProgram) -> Absence | None:
         if not program.is_running:

@@ -311,3 +311,112 @@ def test_the_choice_between_two_primaries_comes_with_their_positions(status):
 @pytest.mark.parametrize("junk", ["{}", "[1]", "[[]]", '[["x"]]', "null", '[[1,1,"",1,{"a":1}]]'])
 def test_a_history_that_is_not_understood_proves_no_last_primary(status, junk):
     assert fix(status((DEMOTED, DOWN), PAUSE | {"history": junk})) == []
+
+
+@pytest.mark.parametrize(
+    ("members", "keys"),
+    [
+        ((PRIMARY, DEMOTED), history("db-2")),
+        ((PRIMARY, replica(timeline=2)), {}),
+        ((PRIMARY, DEMOTED), {}),  # The stale leader has emptied `history`.
+    ],
+)
+def test_a_leader_that_may_be_stale_is_not_resumed_in_words_either(status, members, keys):
+    said = words(status(members, PAUSE | LEADS | keys))
+    assert "patronictl resume" not in said
+    assert RESUME not in said
+    assert "pg_controldata" in said
+
+
+def test_a_former_primary_does_not_delay_the_resume_of_its_successor(status):
+    members = DEMOTED, PRIMARY | {"timeline": 2}
+    assert fix(status(members, PAUSE | {"leader": "db-2"} | history("db-2"))) == [(2, RESUME)]
+
+
+@pytest.mark.parametrize("doubt", [{"uptime": 29}, {"hosts": (DEAD, UP)}, {"hosts": (STOPPED, UP)}])
+def test_a_leaders_key_that_may_be_a_leftover_must_last_a_ttl_before_a_resume(status, doubt):
+    assert "still does 30 s later" in words(status((PRIMARY, replica()), PAUSE | LEADS, **doubt))
+
+
+def test_no_resume_lets_a_diverged_replica_win_by_its_position(status):
+    report = status((replica(), replica(64, timeline=2)), PAUSE | history("db-2"))
+    assert (fix(report), short(report.postgres.alternative)) == ([], [failover(2)])
+    assert fix(status((replica(64), replica(timeline=2)), PAUSE | history("db-2"))) == [(1, RESUME)]
+
+
+def test_a_server_of_the_scope_that_uses_another_dcs_is_missing(status):
+    def with_foreign(seen):
+        other = {"10.0.1.2": server(name="db-2", scope="main", is_foreign=True)}
+        return replace(seen, servers={"pg": seen.servers["pg"] | other})
+
+    report = status((replica(64), None), BLOCK, etcd=with_foreign)
+    assert fix(report) == short(report.postgres.alternative) == []
+    assert "10.0.1.2" in words(report)
+
+
+def test_too_few_members_for_a_quorum_commit_elect_nobody(status):
+    keys = {
+        "config": {"ttl": 30, "synchronous_mode": "quorum"},
+        "sync": {"leader": "db-1", "sync_standby": "db-2,db-3", "quorum": 1},
+    }
+    report = status((None, replica(), None), keys, (DEAD, UP, DEAD))
+    assert fix(report) == [(1, "boot"), (3, "boot")]
+    assert short(report.postgres.alternative) == [failover(2)]
+    assert status((None, replica(), replica()), keys, (DEAD, UP, UP)).postgres.fix == ()
+
+
+def test_a_replica_that_stays_in_its_start_does_not_delay_the_last_primary(status):
+    assert fix(status((DEMOTED, DOWN | {"state": "starting"}), PAUSE)) == [restart(1)]
+
+
+@pytest.mark.parametrize("groups", ["01", "1"])
+def test_a_citus_group_is_named_also_without_the_keys_of_group_0(status, groups):
+    keys = {"config": None, "status": None}
+    for group in groups:
+        member = replica() | {"api_url": f"http://10.0.1.{int(group) + 1}:8008/patroni"}
+        keys |= {f"{group}/members/g{group}": member, f"{group}/status": BLOCK["status"]}
+        keys[f"{group}/initialize"] = "7589012345678901234"
+
+    def with_groups(seen):
+        found = {
+            f"10.0.1.{int(g) + 1}": server(name=f"g{g}", scope="main", prefix=f"/pg/main/{g}/")
+            for g in groups
+        }
+        return replace(seen, servers={"pg": found})
+
+    findings = status((), keys, etcd=with_groups).postgres.findings
+    lines = [getattr(step, "line", "") for each in findings for step in each.own_steps]
+    assert any(each.endswith("failover main --candidate g1 --force --group 1") for each in lines)
+
+
+FAILED = {"state": "start failed"}
+
+
+@pytest.mark.parametrize(
+    ("members", "keys"),
+    [
+        ((DEMOTED | FAILED, replica(LIMIT + 1)), {}),
+        ((DOWN | FAILED, replica(LIMIT + 1)), {}),
+        ((DOWN | FAILED, replica()), BLOCK),
+    ],
+)
+def test_a_postgresql_that_fails_to_start_is_not_waited_for(status, members, keys):
+    report = status(members, keys)
+    assert [each.action for each in report.postgres.fix] == [Action.LOOK]
+    assert short(report.postgres.alternative) == [failover(2)]
+
+
+def test_a_primary_that_is_lost_in_a_pause_leaves_a_way_on(status):
+    roster = {"status": {"optime": END, "retain_slots": ["db_1", "db_2"]}}
+    assert "gone for good" in words(status((replica(), None), PAUSE | roster, (UP,)))
+
+
+def test_a_command_has_the_variables_from_which_patroni_takes_its_scope(status):
+    def with_namespace(seen):
+        other = {
+            "10.0.1.1": server(name="db-1", scope="main", variables=("PATRONI_NAMESPACE=/pg",))
+        }
+        return replace(seen, servers={"pg": seen.servers["pg"] | other})
+
+    (step,) = status((DEMOTED, DOWN), PAUSE, etcd=with_namespace).postgres.fix
+    assert step.line.startswith(f"env PATRONI_NAMESPACE=/pg patronictl -c {FILE} restart")

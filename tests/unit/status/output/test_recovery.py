@@ -122,3 +122,10 @@ def test_many_scopes_take_few_lines_and_the_troubled_ones_come_first(stopped, co
     lines = [each.strip() for each in text.splitlines()]
     assert f"s{100 - stopped} may or may not" in lines[0]
     assert lines[8:-1] == counts
+
+
+def test_a_leader_on_an_outdated_timeline_is_not_resumed():
+    new = scope(is_paused=True, others=[Server("b", timeline=2, is_paused=True)])
+    text, is_warning = said(UNREAD, reading(new))
+    assert text.endswith(STATUS)
+    assert is_warning
