@@ -22,7 +22,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.database_servers import advise_activation
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, prefix_end
-from etcd_component.model import ROOT, User, backup, defrag
+from etcd_component.model import ROOT, Delivery, User, backup, defrag
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.delivery import coverage
 from etcd_component.plan.delivery.early_edits import Evidence
@@ -329,7 +329,7 @@ class Logins:
         return coverage.serials_revoked_at_once(self._plan)
 
     def _last_logins_risk(self, scope: Scope, lost: Mapping[str, _Loss]) -> Certain:
-        pki = self._plan.previous.pki
+        pki, deliveries = self._plan.previous.pki, self._plan.previous.deliveries
         # A half-done removal counts as begun once it has revoked the client's certificate, because
         # reverting the edit does not bring that certificate back.
         has_begun = self._has_begun or any(
@@ -352,14 +352,16 @@ class Logins:
                 "this update takes back what was granted by hand, so declare that too. A user that"
                 " is not declared yet needs its present password"
             )
-        elif not self._plan.previous.deliveries.keys().isdisjoint(lost):
+        elif hosted := [each for name, each in deliveries.items() if name in lost]:
             way = (
                 f"keep a client of kind patroni with `hosts` and the prefix {self._prefix(scope)}."
                 " To replace a client, add the new client and delete the old client in one edit."
-                " To go on without `hosts`, first delete only that field"
+                f" To copy its files by hand, keep it, and delete its {_name_fields(hosted)}"
             )
         elif hint := self._recommend_hosts(scope, lost):
             way = Text("{hint}. Otherwise, {way}", hint=hint, way=way)
+        if {*lost.values()} == {_Loss.USER} and edits_users(self._plan):
+            way += ". " + _advise_retiring(scope)
         if prefixes := self._remark_on_prefixes(scope, lost):
             way = "correct that if it is a typo. Otherwise, " + way
         cause = Coded(
@@ -567,6 +569,22 @@ def _can_run(rights: Collection[RangePermission], scope: Scope) -> bool:
 def _can_read(rights: Collection[RangePermission], prefix: str) -> bool:
     first = prefix.encode(errors="surrogateescape")
     return covers(rights, "read", first, prefix_end(first))
+
+
+def _name_fields(deliveries: Collection[Delivery]) -> str:
+    """Name `hosts`, and the fields of these clients that are refused without it."""
+    fields = ("directory", "owner", "unit", "config")
+    used = (name for name in fields if any(getattr(each, name) for each in deliveries))
+    return join_words([f"`{name}`" for name in ("hosts", *used)])
+
+
+def _advise_retiring(scope: Scope) -> str:
+    """Return how to take a scope out of use, after which its client may go."""
+    resume = "end its pause, " if scope.has_pause else ""
+    return (
+        f"If the scope is to be retired, {resume}run `systemctl stop patroni` on its servers, the"
+        " primary last, which stops PostgreSQL too, and repeat this update"
+    )
 
 
 def _advise_after_delivery(action: str) -> str:

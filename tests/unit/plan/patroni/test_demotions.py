@@ -344,3 +344,12 @@ def test_a_half_done_update_of_an_earlier_release_excuses_only_its_own_edit(afte
         for resource in state.exported.values():
             resource.get("outputs", {}).get("desired", {}).pop("access", None)
         assert verdict(planned(used(), RESTART(after), previous=state)) == expected
+
+
+def test_the_refusal_to_delete_a_client_names_the_stop_and_each_field_that_needs_hosts():
+    hosted = replace(MAIN, delivery=replace(MAIN.delivery, config="/etc/patroni.yml"))
+    for before in (hosted, replace(MAIN, delivery=None)):
+        stack = planned(used(clients=(before,)), used(clients=()))
+        (refusal,) = run_stages(stack, *PREFLIGHT).refusals
+        assert "to be retired, run `systemctl stop patroni` on its servers" in str(refusal)
+        assert ("delete its `hosts` and `config`" in str(refusal)) is (before is hosted)
