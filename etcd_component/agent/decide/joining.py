@@ -15,6 +15,7 @@ from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import either
 from etcd_component.agent.decide.peer_reports import NOT_RUNNING
 from etcd_component.etcd_api.quorum import quorum
+from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.operations.verdict import RefuseVerdict
 
@@ -277,14 +278,28 @@ def _explain_no_bootstrap(seen: Observed, lines: str) -> str:
             lost=lost,
             lines=lines,
         )
-    if not seen.founders and not seen.names_peers and not seen.knows_peers:
+    is_wiped = not (seen.founders or seen.names_peers or seen.knows_peers)
+    # An update names the other members for a rejoin, so there are none.
+    if is_wiped and seen.rejoin_is_requested:
+        return Coded(
+            "only-member-wiped",
+            "{name} has no data in {data}, and there is no other member to rejoin. If the data disk"
+            " is not mounted, mount it. Otherwise set {etcd_restore} to a backup, or after a"
+            " destroy to a copy of the final snapshot in {final}; `etcd-cluster status` prints the"
+            " steps",
+            name=seen.name,
+            data=seen.data,
+            final=str(FINAL_SNAPSHOTS),
+        )
+    if is_wiped:
         return Coded(
             "machine-wiped",
             "{name} has no data in {data}, and this machine has no record of the other members: it"
             " was wiped or replaced, so it must not bootstrap a second cluster. If the data disk"
             " is not mounted, mount it. Otherwise set {etcd_rejoin} on this {host} to {number} and"
             " run `pulumi up` to remove the former member and join this one with the data of the"
-            " others; `etcd-cluster status` prints the {edit} to add",
+            " others; `etcd-cluster status` prints the {edit} to add, or the restore that the only"
+            " member needs instead",
             edit=either("line", "argument"),
             name=seen.name,
             data=seen.data,

@@ -30,7 +30,8 @@ def list_to_ask(plan: StackPlan) -> list[HostingMachine]:
     """Return the machines to query before an update.
 
     They are those that may be booting, have moved, have a host key that is trusted on first use, or
-    are Pulumi resources themselves.
+    are Pulumi resources themselves. After an unfinished destroy they include the members, because
+    the state may have missed an uninstall.
     """
     configuration, previous = plan.configuration, plan.previous
     instances = {
@@ -42,7 +43,9 @@ def list_to_ask(plan: StackPlan) -> list[HostingMachine]:
         is_moving = (
             instance is not None and plan.cluster(instance.cluster).members[name].begins_move
         )
-        if is_moving or node.login.boot_seconds or node.login.first_use or node.resource_ids:
+        destroy = plan.cluster(instance.cluster).unfinished_destroy if instance else None
+        is_in_doubt = is_moving or (destroy is not None and name in destroy.survivors)
+        if is_in_doubt or node.login.boot_seconds or node.login.first_use or node.resource_ids:
             is_new = previous.history(node.address, instance).is_new and not is_moving
             is_replaced = instance is not None and replaced_machines.is_replaced(
                 previous.cluster(instance.cluster), instance

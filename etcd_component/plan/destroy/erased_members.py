@@ -24,7 +24,13 @@ from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.text.words import join_words
 
 _PAGE: Final = "`etcd-cluster help destroy/members-are-erased`"
-_FILE: Final = "./final.db"
+FINAL_FILE: Final = "./final.db"
+COPY_FINAL_SNAPSHOT: Final = Manual(
+    Action.OTHER,
+    f"copy this destroy's final snapshot with the highest revision from {FINAL_SNAPSHOTS} on the"
+    f" nodes to {FINAL_FILE}",
+)
+_UNDECLARE: Final = Manual(Action.OTHER, "delete the cluster's declaration")
 
 
 class Kept(Enum):
@@ -75,10 +81,10 @@ def find_remains(record: ClusterRecord) -> Remains | None:
     hosts = (urlsplit(f"//{endpoint}").hostname for endpoint in record.endpoints)
     gone += [host for host in hosts if host and host not in known]
     left = {each.name: each.claim.data_dir for each in record.installed if each.claim}
-    return Remains(tuple(gone), left, _infer_kept(record)) if gone else None
+    return Remains(tuple(gone), left, infer_kept(record)) if gone else None
 
 
-def _infer_kept(record: ClusterRecord) -> Kept:
+def infer_kept(record: ClusterRecord) -> Kept:
     """Infer how much data the erased members have kept.
 
     Their records are gone, so use those of the remaining members, which have the same settings.
@@ -99,11 +105,12 @@ def advise_removal(*, shares_stack: bool) -> Remedy:
     """
     if not shares_stack:
         return Remedy("run {destroy}", destroy=DESTROY)
-    return Remedy(
-        "{delete} and run {up}",
-        delete=Manual(Action.OTHER, "delete the cluster's declaration"),
-        up=UP,
-    )
+    return Remedy("{delete} and run {up}", delete=_UNDECLARE, up=UP)
+
+
+def removes_cluster(remedy: Remedy) -> bool:
+    """Return whether a remedy has the steps of `advise_removal`."""
+    return DESTROY in remedy.steps or _UNDECLARE in remedy.steps
 
 
 def advise_data_recovery(found: Remains, *, shares_stack: bool = False) -> Remedy:
@@ -114,7 +121,7 @@ def advise_data_recovery(found: Remains, *, shares_stack: bool = False) -> Remed
         " (see {page})",
         save=_advise_saving(found, advise_removal(shares_stack=shares_stack)),
         declare=declare if shares_stack else "",
-        restore=Edit("etcd_restore", {"from": _FILE, "number": 1}),
+        restore=Edit("etcd_restore", {"from": FINAL_FILE, "number": 1}),
         up=UP,
         clients=_by_hand("give the clients without `hosts` their new files"),
         page=_PAGE,
@@ -123,11 +130,7 @@ def advise_data_recovery(found: Remains, *, shares_stack: bool = False) -> Remed
 
 def _advise_saving(found: Remains, remove: Remedy) -> Remedy:
     """Return the steps that free the nodes and save the newest data in one file."""
-    names = join_words([*found.left])
-    newest = _by_hand(
-        f"copy this destroy's final snapshot with the highest revision from {FINAL_SNAPSHOTS} on"
-        f" the nodes to {_FILE}"
-    )
+    names, newest = join_words([*found.left]), COPY_FINAL_SNAPSHOT
     if not found.left:
         unsure = "" if found.kept is Kept.FINAL_SNAPSHOT else " (or else a backup)"
         return Remedy("{copy}{unsure}; {remove}", copy=newest, unsure=unsure, remove=remove)
@@ -142,7 +145,7 @@ def _advise_saving(found: Remains, remove: Remedy) -> Remedy:
     return Remedy(
         "{stop}, and {copy}; only then {finish}{move}",
         stop=_by_hand(f"stop etcd on {names}{order}"),
-        copy=_by_hand(f"copy {data}/member/snap/db from {last} to {_FILE}"),
+        copy=_by_hand(f"copy {data}/member/snap/db from {last} to {FINAL_FILE}"),
         finish=finish,
         move="" if found.kept is Kept.NOTHING else Remedy("; {move}", move=move),
     )

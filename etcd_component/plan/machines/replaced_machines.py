@@ -1,13 +1,14 @@
 """Refusals of members on replaced machines, with the edit that brings them back."""
 
-from collections.abc import Container, Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping, Sequence
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Message
-from etcd_component.advice.remedy import Action, by_hand
+from etcd_component.advice.remedy import UP, Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import Instance
+from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.text.words import NEW_ADDRESS, join_words
@@ -67,10 +68,10 @@ def refusals(
     including those that rejoin.
     """
     members = [each.name for each in _voters(plan)]
-    names = [name for name in members if name in gone or name in empty]
+    # A destroy may have uninstalled a member and kept its data, which a repair then uses.
+    names = [n for n in members if n in empty or (n in gone and not plan.unfinished_destroy)]
     if names and (cost := _describe_cost(plan, names)):
         left = [each for each in plan.cluster.voters if each.name in {*members} - {*names}]
-        source = left[0].name if left else "latest"
         yield Message.refusal(
             plan.place,
             Coded(
@@ -79,16 +80,10 @@ def refusals(
                 names=join_words(names),
                 cost=cost,
             ),
-            by_hand(
-                Action.DECIDE,
-                Text(
-                    "correct addresses that have changed, or mount the former data disks; if that"
-                    " data is gone, set {etcd_restore} with `from` {source} and `number` {number}",
-                    source=source,
-                    number=plan.previous.restored + 1,
-                ),
-            ),
+            _advise_restore(plan, left),
         )
+        if plan.unfinished_destroy:
+            return  # No rejoin works without a quorum.
     for each in plan.cluster.instances:
         if each.name in gone:
             fix = Text(
@@ -96,8 +91,35 @@ def refusals(
                 rejoin=_advise_rejoin(each),
                 new_address=NEW_ADDRESS,
             )
+            if plan.unfinished_destroy:
+                repair = Text("set {etcd_repair:{number}} on its node", number=each.repair + 1)
+                way = _advise_rejoin(each) if each.name in empty else repair
+                fix = Text("if the unfinished destroy has uninstalled it, {way}", way=way)
             text = Coded("member-gone-from-machine", "{evidence}", evidence=gone[each.name])
             yield Message.refusal(each.name, text, by_hand(Action.DECIDE, fix))
+
+
+def _advise_restore(plan: ClusterPlan, left: Sequence[Instance]) -> Remedy:
+    """Return the advice for a cluster in which only the voters `left` have their data."""
+    number, source = plan.previous.restored + 1, left[0].name if left else "latest"
+    if not plan.unfinished_destroy:
+        words = Text(
+            "correct addresses that have changed, or mount the former data disks; if that data is"
+            " gone, set {etcd_restore} with `from` {source} and `number` {number}",
+            source=source,
+            number=number,
+        )
+        return by_hand(Action.DECIDE, words)
+    copy = ""
+    if not left and erased_members.infer_kept(plan.previous) is erased_members.Kept.FINAL_SNAPSHOT:
+        copy = Remedy("{copy}, ", copy=erased_members.COPY_FINAL_SNAPSHOT)
+        source = erased_members.FINAL_FILE
+    return Remedy(
+        "if the unfinished destroy has erased that data, {copy}set {restore} and run {up}",
+        copy=copy,
+        restore=Edit("etcd_restore", {"from": source, "number": number}),
+        up=UP,
+    )
 
 
 def advise_new_member(instance: Instance, former_address: str) -> str:

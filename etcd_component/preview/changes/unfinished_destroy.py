@@ -19,7 +19,8 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
     if destroy is None:
         return
     gone = destroy.uninstalled
-    kept = [each.name for each in plan.present if each.name in destroy.survivors]
+    left = (each for each in plan.present if each.name in destroy.survivors)
+    kept = [each.name for each in left if not plan.previous.reinstalls(each.instance)]
     if kept and not plan.restore:
         yield f"{_TAKEN_BACK}: " + sentence(
             kept,

@@ -162,9 +162,15 @@ def test_join_decision(observed: Observed, decision: JoinDecision) -> None:
             ),
         ),
         (
+            after_waiting(INSTANCE, PeerReports(), names_peers=False, knows_peers=False),
+            Code("machine-wiped", number=1).saying(
+                "it was wiped or replaced", "set etcd_rejoin on this host to 1"
+            ),
+        ),
+        (
             after_waiting(INSTANCE, PeerReports(), names_peers=False, knows_peers=False, rejoin=3),
-            Code("machine-wiped", number=4).saying(
-                "it was wiped or replaced", "set etcd_rejoin on this host to 4"
+            Code("only-member-wiped").saying(
+                "no other member to rejoin", "the final snapshot in /var/backups/etcd/final"
             ),
         ),
         (

@@ -4,17 +4,22 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.advice.remedy import Edit, steps
 from etcd_component.model import Instance, Restore, User
 from etcd_component.observe.connections import logins
+from etcd_component.observe.nodes import machines
 from etcd_component.plan.checks import CheckStage, run_stages
+from etcd_component.plan.machines import readiness
 from etcd_component.plan.members import removals
+from etcd_component.plan.observations import NO_CLAIM, NO_DATA
 from etcd_component.preview.removals import describe_leaving
 from etcd_component.resources.review import observation
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.ssh.connections.probe import Answer
 from etcd_component.ssh.diagnosis.failures import Kind, failure
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.model.models import with_instance
-from tests.unit.helpers.plan.checking import refused
+from tests.unit.helpers.plan.checking import having_seen, refused
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
 from tests.unit.helpers.program.recording import cluster, node, record, recorded
 from tests.unit.helpers.state import destroying
@@ -273,3 +278,31 @@ def refusal_to_leave(state, model):
         observation.try_leaving_logins(stack_plan_of(state, model)), CheckStage.UNDO_DESTROY
     )
     return "".join(map(str, plan.refusals))
+
+
+def refusals_if_erased(model, *names):
+    """What an update says if the destroy has erased these members without recording it."""
+    stack = stack_plan_of(destroying.stopped_before(created(model), "etcd-1-guard"), model)
+    answers = {
+        each: Answer(each.node.login, output=f"{NO_CLAIM} {NO_DATA}" if each.name in names else "")
+        for each in machines.list_to_ask(stack)
+    }
+    return [*readiness.refuse_unusable(having_seen(stack, machines=answers))]
+
+
+def test_an_erased_only_member_needs_its_final_snapshot_and_no_rejoin():
+    (refusal,) = refusals_if_erased(cluster(1), "etcd-1")
+    assert "final snapshot with the highest revision" in str(refusal)
+    assert Edit("etcd_restore", {"from": "./final.db", "number": 1}) in steps(refusal.remedy)
+
+
+def test_erased_members_rejoin_only_if_the_others_have_a_quorum():
+    assert refusals_if_erased(THREE) == []
+    (refusal,) = refusals_if_erased(THREE, "etcd-3")
+    assert "set etcd_rejoin: 1" in str(refusal)
+    (refusal,) = refusals_if_erased(THREE, "etcd-1", "etcd-3")
+    assert Edit("etcd_restore", {"from": "etcd-2", "number": 1}) in steps(refusal.remedy)
+
+
+def test_a_member_that_rejoins_is_not_said_to_keep_its_data(failed):
+    assert "etcd-1 and etcd-2 keep their data" in summary(failed, with_instance(THREE, 3, rejoin=1))
