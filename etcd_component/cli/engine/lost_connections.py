@@ -27,7 +27,7 @@ def explain(errors: Mapping[str, str], stack: str) -> list[str]:
     # Read the state only if there is a connection error.
     if not any(explanation("", "", DEFAULT_PORT, each, lambda _: "") for each in errors.values()):
         return []
-    previous, failures = _read_record(stack), []
+    previous, failures = read_record(stack), []
     sign_of_life = cache(partial(signs_of_life.find_for_machine, previous))
     for step, error in errors.items():
         subject = f"The step for {transcript.subject(step)}"
@@ -36,7 +36,8 @@ def explain(errors: Mapping[str, str], stack: str) -> list[str]:
     return [each.words for each in merge_failures(failures)]
 
 
-def _read_record(stack: str) -> StackRecord:
+def read_record(stack: str) -> StackRecord:
+    """Return the record of a stack after a failed run; UNAVAILABLE if it cannot be read."""
     if stack:
         with ignoring(ReportedError):
             return from_export(backend.export_state(stack), resource_types.PACKAGE)

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from etcd_component.advice.message import ShownMessages
 from etcd_component.cli import advised_commands, progress, terminal
-from etcd_component.cli.engine import flag_advice, process
+from etcd_component.cli.engine import flag_advice, lost_connections, process
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.command_lines.message_protocol import Request
@@ -207,4 +207,15 @@ def _run_with_report(
     exited = run(command, *options, "--yes", "--skip-preview", is_preview=False)
     if exited.status and exited.was_interrupted:
         terminal.say("", "It was interrupted. To finish it, run the same command again.")
+        if command == "up":
+            _warn_of_open_restores(stack)
     return exited.status
+
+
+def _warn_of_open_restores(stack: str) -> None:
+    for name, record in lost_connections.read_record(stack).clusters.items():
+        if record.restoring:
+            terminal.say(
+                f"Restore {record.restoring} of cluster {name} has begun. Once it has stopped the"
+                " members, etcd is down until it is finished."
+            )

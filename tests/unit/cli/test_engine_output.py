@@ -17,6 +17,7 @@ from etcd_component.command_lines.message_protocol import encode
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
+from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.steps import REMOTE_COMMAND
 from etcd_component.status.collect import signs_of_life
 from tests.unit.helpers.agent_calls import answer_calls
@@ -386,3 +387,13 @@ def test_a_plugin_that_cannot_be_downloaded_leads_to_the_manual(capsys, is_event
             report.read_error(f"error: {text}")
     report.conclude(1, with_diff=False)
     assert capsys.readouterr().out.count("`etcd-cluster help closed-networks/") == count
+
+
+@pytest.mark.parametrize("restoring", [0, 2])
+def test_an_interrupted_restore_says_that_etcd_is_down(engine, monkeypatch, capsys, restoring):
+    record = SimpleNamespace(clusters={"etcd": ClusterRecord("etcd", restoring=restoring)})
+    monkeypatch.setattr(run.lost_connections, "read_record", lambda _: record)
+    engine.ending = PulumiExit(255, was_interrupted=True)
+    run.pulumi("up", "prod", yes=True, skip_preview=True)
+    said = " ".join("".join(capsys.readouterr()).split())
+    assert ("etcd is down until it is finished" in said) is bool(restoring)
