@@ -14,7 +14,7 @@ from dev.pairs.faults import Injected
 from dev.pairs.messages import Remedy
 from dev.pairs.scene import Scene
 from dev.walk.invariants import ADVICE, Violation, require_soon
-from etcd_component.advice.remedy import UP, Action, Manual, Step
+from etcd_component.advice.remedy import DESTROY, UP, Action, Edit, Manual, Step
 
 ROUNDS = 5
 """How many remedies a person tries before giving up."""
@@ -85,6 +85,10 @@ def _failure(step: Step, outcome: Outcome) -> Violation:
     return Violation(ADVICE, f"{step} was advised, and has failed: {error}")
 
 
+def _restores(step: Step) -> bool:
+    return isinstance(step, Edit) and step.parameter == "etcd_restore"
+
+
 class OnCall(_Person):
     """Follows the closing Fix of the status, or the remedy of a refused edit, and nothing else."""
 
@@ -126,6 +130,8 @@ class OnCall(_Person):
         self._is_observed = not any(each.endswith(" adoption-unfinished") for each in problems)
         # Before an adoption the state has no cluster, so only the refusal knows of a trouble.
         fix = messages.closing_fix(status.text) if problems else messages.cure(error)
+        if scene.story.asked_destroy and any(map(_restores, fix)):
+            fix = (DESTROY,)  # The destroy was meant, so take the finding's alternative.
         self._advice = _Advice(
             self._own_remedy(outcome), fix, not (problems or scene.story.is_applied)
         )

@@ -8,6 +8,7 @@ may run during another one or during a fault.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import IntEnum, StrEnum
+from urllib.parse import urlsplit
 
 from etcd_component.advice.message import with_fix
 from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Command, Edit, Manual, Remedy, Step
@@ -214,6 +215,11 @@ class Row:
     def name(self) -> str:
         """The name of the member."""
         return self.observed.name
+
+    @property
+    def host(self) -> str:
+        """The address or name at which the member serves clients."""
+        return urlsplit(f"//{self.observed.address}").hostname or ""
 
     @property
     def ssh_host(self) -> str:
@@ -534,6 +540,11 @@ class Report:
     def quorum(self) -> int:
         """The number of voters that must agree."""
         return quorum(self.voters or 1)
+
+    @property
+    def is_being_destroyed(self) -> bool:
+        """Whether a destroy has begun."""
+        return Operation.DESTROY in self.situation.under_way
 
     @property
     def next_restore(self) -> int:

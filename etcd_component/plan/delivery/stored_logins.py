@@ -42,17 +42,26 @@ def objections(
             ways.append(_certificate_advice(plan, trials))
         yield Objection(text, _scopes_of(blocking), [*ways, _NO_PAUSE])
     if steps.has_ordinary and (silent := login_verdicts.with_verdict(Verdict.SILENT, plan, seen)):
-        text = Coded(
-            "stored-login-silent",
-            "this update makes Patroni in {scopes} log in again, and the login of {members} could"
-            " not be tried",
-            scopes=_join_scope_names(silent),
-            members=join_words(each.member.name for each in silent),
-        )
-        ttl = max(each.scope.ttl for each in silent)
-        expiry = f"If Patroni no longer runs there, wait up to {ttl} s for its key to expire"
-        ways = [*_advise_on_silent(seen, silent), expiry]
-        yield Objection(text, _scopes_of(silent), [*ways, _NO_PAUSE])
+        yield object_to_silent(seen, silent)
+
+
+def object_to_silent(seen: LoginsView, silent: list[Patroni]) -> Objection:
+    """Return the objection to ending the tokens of Patronis whose servers could not be asked."""
+    text = Coded(
+        "stored-login-silent",
+        "this update makes Patroni in {scopes} log in again, and the login of {members} could"
+        " not be tried",
+        scopes=_join_scope_names(silent),
+        members=join_words(each.member.name for each in silent),
+    )
+    ways = [*_advise_on_silent(seen, silent), *ways_past_silent(silent)]
+    return Objection(text, _scopes_of(silent), ways)
+
+
+def ways_past_silent(silent: list[Patroni]) -> list[str]:
+    """Return the advice for the case that the servers of these Patronis stay silent."""
+    ttl = max(each.scope.ttl for each in silent)
+    return [f"If Patroni no longer runs there, wait up to {ttl} s for its key to expire", _NO_PAUSE]
 
 
 def renewed_clients(stack: StackPlan, plan: ClusterPlan) -> list[str]:

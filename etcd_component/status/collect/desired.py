@@ -19,7 +19,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.model.zones import Zones
 from etcd_component.plan.access import former_files
 from etcd_component.plan.delivery.rotations import recorded_access_to_end
-from etcd_component.plan.destroy.erased_members import Remains, find_remains
+from etcd_component.plan.destroy.erased_members import Kept, Remains, find_remains, infer_kept
 from etcd_component.render import desired_state
 from etcd_component.shared.access.hold import Hold
 from etcd_component.shared.access.names import Names
@@ -92,7 +92,7 @@ class DesiredMember:
     """
     data_dir: str = ""
     login: Login | None = field(default=None, repr=False)
-    """The SSH login for its node; None if the node is not claimed."""
+    """The SSH login for its node; None if the node is not claimed, except during a destroy."""
     is_installed: bool = True
     """Whether its node is claimed."""
     is_changing: bool = False
@@ -155,6 +155,11 @@ class DesiredCluster:
     """Whether a destroy is refused until an update has set `etcd_safeguard: false`."""
     is_backup_undecided: bool = False
     """Whether the cluster has no backups, and no update has recorded `etcd_backup: false`."""
+    has_backups: bool = False
+    has_final_snapshots: bool = False
+    """Whether a destroy leaves a snapshot on each node whose data it deletes."""
+    accept_demotion: tuple[str, ...] = ()
+    """The `etcd_accept_demotion` of the last update."""
     serves_pigsty: bool = False
     """Whether the cluster was adopted from Pigsty, or provides the files that Pigsty expects."""
     zones: Zones = field(default_factory=Zones)
@@ -330,6 +335,9 @@ def build_if_formed(record: ClusterRecord) -> DesiredCluster | None:
         situation=_situation(record),
         zones=record.zones,
         is_backup_undecided=record.is_backup_undecided,
+        has_backups=record.has_backups,
+        has_final_snapshots=infer_kept(record) is not Kept.NOTHING,
+        accept_demotion=record.accept_demotion,
         serves_pigsty=(adopted is not None and adopted.origin == PIGSTY)
         or any(each.has_pigsty_paths for each in record.instances.values()),
     )
@@ -392,7 +400,7 @@ def _member(record: ClusterRecord, applied: InstanceRecord) -> DesiredMember:
         declared.learner,
         files=_files(record, applied),
         data_dir=declared.data_dir,
-        login=_login(applied),
+        login=_login(applied) or _login_after_uninstall(record, applied),
         is_installed=applied.claim is not None,
         is_changing=bool(applied.rollout is None or is_rejoining or applied.is_moving),
         may_have_new_login=applied.awaits_move and applied.first_login == applied.login,
@@ -411,6 +419,12 @@ def _login(applied: InstanceRecord) -> Login | None:
     if applied.is_moving and applied.first_login:
         return applied.first_login
     return applied.login or applied.claimed_with
+
+
+def _login_after_uninstall(record: ClusterRecord, applied: InstanceRecord) -> Login | None:
+    """Return the login with which a node can confirm that a destroy has uninstalled it."""
+    is_destroying = Operation.DESTROY in _situation(record).under_way
+    return applied.first_login if is_destroying and not applied.lost else None
 
 
 def _former_url(record: ClusterRecord, url: str) -> str:

@@ -10,6 +10,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, capitalise, either
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.output.layout import TextLayout
+from etcd_component.status.results import Row
 from etcd_component.text.words import join_words
 
 _Instruction = tuple[str, list[str]]
@@ -52,9 +53,10 @@ def lines(
         yield from (f"       {layout.words(line)}" for line in block)
 
 
-def host_line(edit: Edit, cluster: DesiredCluster) -> str:
-    """Return the inventory line that sets a value on a host."""
-    seq, address = edit.instance.rpartition("-")[2], _address(edit.instance, cluster)
+def host_line(edit: Edit, cluster: DesiredCluster, rows: Sequence[Row] = ()) -> str:
+    """Return the inventory line that sets a value on a host, which may be only in `rows`."""
+    listed = next((row.host for row in rows if row.name == edit.instance), "")
+    seq, address = edit.instance.rpartition("-")[2], _address(edit.instance, cluster) or listed
     host = f'"{address}"' if ":" in address else address
     number = "" if edit.parameter == "etcd_seq" else Terms.INVENTORY.setting("etcd_seq", seq) + ", "
     return either(
@@ -105,7 +107,8 @@ def _instruction(
     block = [
         host_line(each, cluster) if each.instance else each.render(cluster.terms) for each in edits
     ]
-    kept = ", beside its other fields" if isinstance(step.value, dict) else ""
+    is_part = isinstance(step.value, dict) and step.parameter != "etcd_restore"
+    kept = ", beside its other fields" if is_part else ""
     return Text("set this in the {inventory}{kept}", kept=kept), block
 
 

@@ -21,7 +21,7 @@ from etcd_component.status.output import clients, fix_text, lost_machines, postg
 from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.output.repeats import steps_without_repeats, without_repeats
 from etcd_component.status.results import ExitStatus, PostgresReport, Report, Row, StatusFinding
-from etcd_component.status.triage import fix
+from etcd_component.status.triage import fix, least_destructive
 from etcd_component.text.line_breaks import wrap
 from etcd_component.text.words import join_words
 
@@ -153,16 +153,22 @@ def verdict(report: Report) -> str:
     if TWO_CLUSTERS in types:
         return "TWO CLUSTERS. Members from before a restore take writes too"
     if UNFINISHED[Operation.RESTORE] in types:
-        return f"RESTORE UNFINISHED. {_health(report)}"
+        is_down = not report.has_quorum and any(row.facts for row in report.rows)
+        down = "etcd is down until the restore is finished"
+        return f"RESTORE UNFINISHED. {down if is_down else _health(report)}"
     problems = {finding.type for finding in report.findings if not finding.note}
     unfinished = [operation.noun for operation in Operation if UNFINISHED[operation] in problems]
     return _health(report) + (f"; unfinished: {', '.join(unfinished)}" if unfinished else "")
 
 
 def _health(report: Report) -> str:
+    if least_destructive.has_lost_all_data(report):
+        return "ALL DATA LOST. No member has its data, so etcd is down until it is restored"
     if report.rows and all(row.observed.is_silent for row in report.rows):
         return "NO ANSWER. The members are reachable, but time out; the quorum is unknown"
-    if all(row.observed.error for row in report.rows):
+    stopped = (row for row in report.rows if row.facts and row.facts.unit in {"inactive", "failed"})
+    may_have_quorum = report.voters - sum(row.observed.is_voter for row in stopped) >= report.quorum
+    if all(row.observed.error for row in report.rows) and (may_have_quorum or not report.voters):
         return "NO ANSWER. No member is reachable from here; the quorum is unknown"
     voters = f"{report.voters} voter{'' if report.voters == 1 else 's'}"
     count = f"{report.healthy_voters} of {voters} healthy (quorum {report.quorum})"

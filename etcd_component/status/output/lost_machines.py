@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.remedy import UP, Action, Edit, Manual, Step
 from etcd_component.advice.text import Text, either
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.output.fix_text import host_line
 from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.results import Report, Row
@@ -20,14 +21,17 @@ _REPLACE = "`etcd-cluster help dead-machine/replace-a-machine-that-will-never-co
 
 def lines(steps: Sequence[Step], report: Report, layout: TextLayout) -> Iterator[str]:
     """Yield the section of the manual and the edits, if the fix is to start a machine."""
-    if not any(isinstance(each, Manual) and each.action is Action.START_MACHINE for each in steps):
+    manual = (each for each in steps if isinstance(each, Manual) and not each.server)
+    if not any(each.action is Action.START_MACHINE for each in manual):
         return
     words, edits = _advise_replacement(report) if report.has_quorum else _advise_restore(report)
     if not words:
         return
     yield from layout.wrap("", words)
     for edit in edits:
-        line = host_line(edit, report.cluster) if edit.instance else edit.render(layout.terms)
+        line = edit.render(layout.terms)
+        if edit.instance:
+            line = host_line(edit, report.cluster, report.rows)
         yield f"    {layout.words(line)}"
 
 
@@ -76,11 +80,13 @@ def _is_source_clear(survivors: Sequence[Row], report: Report) -> bool:
 def _mark_as_lost(report: Report) -> list[Edit]:
     """Return an edit for each machine without a sign of life.
 
-    There is none during a split brain or a half-done operation, which may need other edits.
+    There is none during a split brain or a half-done update, which may need other edits.
     """
-    if report.sides or report.situation.under_way:
+    if report.sides or report.situation.under_way - {Operation.DESTROY}:
         return []
-    gone = (row for row in report.rows if row.declared and _is_gone(row))
+    forgotten = report.cluster.remains.gone if report.cluster.remains else ()
+    own = (row for row in report.rows if row.declared or row.host in forgotten)
+    gone = filter(_is_gone, own)
     return [Edit("etcd_lost", value=True, instance=row.name) for row in gone]
 
 

@@ -16,6 +16,7 @@ from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.findings.cluster.split_brain import steps_to_keep
 from etcd_component.status.findings.members.no_answer import NO_ANSWER, NOT_INSPECTED
 from etcd_component.status.results import RemedyKind, Report, StatusFinding
+from etcd_component.status.triage import least_destructive, patroni_refusals
 
 _CONFIRM_LOGIN = Manual(
     Action.LOOK,
@@ -27,16 +28,24 @@ _CONFIRM_LOGIN = Manual(
 
 def steps_of(report: Report) -> tuple[Step, ...]:
     """Return what to do now, in order; empty if there is nothing to do."""
-    problems = [each for each in report.findings if not each.note and each.own_steps]
+    findings = tuple(least_destructive.without_removal(each, report) for each in report.findings)
+    report = replace(report, findings=findings)
+    problems = [each for each in findings if not each.note and each.own_steps]
     if problems:
         steps = _steps_starting_with(
             min(problems, key=lambda each: _urgency(each, report)), problems
         )
+        steps = least_destructive.with_restore_source(steps, report)
         steps = [*_checks_before(steps, report), *steps]
-    elif other_ways := [each.alternative.steps for each in report.findings if each.alternative]:
+    elif other_ways := [each.alternative.steps for each in findings if each.alternative]:
         steps = list(other_ways[0])
     else:
-        steps = [UP] if any(each.kind is RemedyKind.UP for each in report.findings) else []
+        steps = [UP] if any(each.kind is RemedyKind.UP for each in findings) else []
+    # An interrupted update starts the members that it has stopped, but any other step may need the
+    # quorum, or give up a member that a start would save.
+    if steps != [UP] or report.is_being_destroyed:
+        steps = least_destructive.starts_for_quorum(report) or steps
+    steps = patroni_refusals.with_cure_first(steps, report)
     runnable = (make_runnable(step, report.cluster, report.stack) for step in steps)
     return (*_login_steps_before(steps, report), *runnable)
 
@@ -135,6 +144,7 @@ def _checks_before(steps: Sequence[Step], report: Report) -> list[Step]:
         if each.type is NOT_INSPECTED or (_is_unexplained(each) and not edited)
         if is_on_all or each.member in edited
         for step in each.own_steps
+        if step not in steps
     )
 
 

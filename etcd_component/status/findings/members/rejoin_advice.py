@@ -9,7 +9,7 @@ from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.results import COPY_IS_KEPT, Row, StatusFinding
 
-_RESTORE = Remedy(
+RESTORE = Remedy(
     "restore a snapshot",
     choose=Manual(
         Action.DECIDE,
@@ -45,7 +45,7 @@ def rejoin_finding(
             return StatusFinding(type_, problem, first, row.name)
         return row.rejoin_finding(type_, problem, "remove it and let it join again", kept)
     if len(voters) == 1:
-        fix = Remedy("no other member has the data: {restore}", restore=_RESTORE)
+        fix = Remedy("no other member has the data: {restore}", restore=RESTORE)
     else:
         fix = Remedy(
             "a rejoin needs {count} voters healthy without it, and has {healthy}: {first}",
@@ -61,18 +61,21 @@ def _no_quorum_remedy(others: list[Row], needed: int) -> Remedy:
 
     A restore is advised only once the nodes show that too few voters still have their data.
     """
-    if sum(not _has_lost_data(voter) for voter in others) < needed:
-        return Remedy("too few have their data, so {restore}", restore=_RESTORE)
+    if sum(not has_lost_data(voter) for voter in others) < needed:
+        return Remedy("too few have their data, so {restore}", restore=RESTORE)
     return Remedy(
         "{start}; if they are lost, restore a snapshot",
         start=Manual(Action.REFER, "restart the others first"),
     )
 
 
-def _has_lost_data(row: Row) -> bool:
+def has_lost_data(row: Row) -> bool:
+    """Return whether the member's node shows that its data is gone or unusable."""
     facts = row.facts
     if facts is None or row.observed.healthy:
         return False
+    if any(each.is_of_data for each in facts.start_obstacles):
+        return False  # Its process still has the data.
     if facts.missing_mount or row.is_ailing or facts.readings.unknown:
         return False  # A missing, full or unreadable disk may only look like lost data.
     return facts.stage == "lost" or facts.data in {"none", "part"} or facts.crash_kind == "data"

@@ -19,7 +19,8 @@ from etcd_component.advice.remedy import (
     advise_lifting_safeguard,
     by_hand,
 )
-from etcd_component.advice.text import Text, join
+from etcd_component.advice.text import Text, aside, join
+from etcd_component.model import quorum
 from etcd_component.plan.destroy import erased_members
 from etcd_component.shared.diagnosis.finding_type import (
     FindingType,
@@ -32,6 +33,7 @@ from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.operations.row import Outcome
 from etcd_component.status.collect.desired import DesiredCluster
+from etcd_component.status.findings.members.rejoin_advice import RESTORE, has_lost_data
 from etcd_component.status.findings.operations.edit_advice import find_correction
 from etcd_component.status.results import RUN_UPDATE, ClusterView, RemedyKind, Row, StatusFinding
 from etcd_component.text.words import join_words
@@ -53,6 +55,7 @@ UNFINISHED = {
 
 _OF_MEMBERS = (Operation.GROW, Operation.SHRINK, Operation.MOVE, Operation.REJOIN)
 """The operations that concern only some members."""
+_RUN_UP = Remedy("run {up}", up=UP)
 _UNDO = by_hand(Action.UNDO_EDIT, "undo the edit")
 _RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", EditKind.REVERT))
 _ADOPT = Remedy(
@@ -153,62 +156,91 @@ def _destroy_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> StatusFi
 
     In a stack with several clusters, an update removes a cluster that was deleted from the
     inventory. The state does not show whether such an update or a destroy has stopped halfway, so
-    the advice for such a stack fits both.
+    the advice for such a stack fits both. `pulumi state delete` leaves the same traces. So the
+    remedy keeps the cluster as long as an update can, and finishing is only the alternative.
     """
     type_, problem = UNFINISHED[Operation.DESTROY], "a destroy was refused or interrupted"
-    finish = Remedy(
-        "to finish it, {removal}",
-        removal=erased_members.advise_removal(shares_stack=cluster.shares_stack),
-    )
-    keep = Remedy("to keep the cluster, run {up}", up=UP)
     if cluster.shares_stack:
         problem = "its removal was refused or interrupted"
-        declare = Manual(Action.UNDO_EDIT, "declare it again if it was deleted")
-        keep = Remedy("to keep the cluster, {declare}, and run {up}", declare=declare, up=UP)
-    has_quorum = any(row.observed.healthy for row in rows)
+    removal = erased_members.advise_removal(shares_stack=cluster.shares_stack)
+    finish = Remedy("to finish it, {removal}", removal=removal)
     found, decision = cluster.remains, table.decide(cluster.situation, Operation.REVERT)
-    if found and (decision.is_refused or not has_quorum):
+    has_quorum = any(row.observed.healthy for row in rows)
+    if decision.is_refused and (has_quorum or not found):
+        problem += f"; no update can continue: {decision.reason}"
+        return StatusFinding(type_, problem, _ADOPT, alternative=finish)
+    if found and (decision.is_refused or cluster.missing):
         problem += f", and {found.loss}"
         recovery = erased_members.advise_data_recovery(found, shares_stack=cluster.shares_stack)
         if decision.is_refused:
             # No update can undo the destroy, so advise only the recovery of the data. Its steps
             # also finish the destroy, once the last copy of the data is safe.
             return StatusFinding(type_, problem, recovery)
-        # Members are uninstalled and the quorum is lost. Without `--continue-on-error`, a destroy
-        # uninstalls members only after every node's guard has allowed it. So assume that the
-        # destroy was intended, and advise finishing it.
+        # The destroy has got as far as the certificates, which it deletes after the members.
         has_data = found.kept is erased_members.Kept.DATA
+        keep = _advise_keeping(cluster, _RUN_UP)
         return StatusFinding(type_, problem, finish, alternative=keep if has_data else recovery)
-    if decision.is_refused:
-        return StatusFinding(
-            type_,
-            f"{problem}; no update can continue: {decision.reason}",
-            _ADOPT,
-            alternative=finish,
-        )
-    declared = [row for row in rows if row.declared]
-    removed = [row.name for row in declared if _is_uninstalled(row)]
-    removed += [name for name in (found.gone if found else ()) if name not in removed]
-    if declared and not removed:
-        return StatusFinding(type_, problem, keep, alternative=finish)
-    problem += f", and has uninstalled {join_words(removed) or 'all members'}"
-    rejoin = Remedy(
-        "{keep}, then raise {rejoin} on the uninstalled hosts",
-        keep=keep,
-        rejoin=Edit("etcd_rejoin", EditKind.RAISE),
+    if cluster.missing and not any(each.is_installed for each in cluster.members):
+        return StatusFinding(type_, f"{problem}, and has uninstalled all members", finish)
+    erased = [row for row in rows if row.declared and _is_uninstalled(row)]
+    forgotten = [row for row in rows if row not in erased and _is_forgotten(row, found)]
+    if erased:
+        problem += f", and has uninstalled {join_words([row.name for row in erased])}"
+    if forgotten:
+        problem += f", or {join_words([row.name for row in forgotten])} was deleted from the state"
+    keep = _advise_keeping(cluster, _advise_return(cluster, rows, erased, forgotten))
+    return StatusFinding(type_, problem, keep, alternative=finish)
+
+
+def _advise_keeping(cluster: DesiredCluster, way: Remedy) -> Remedy:
+    if not cluster.shares_stack:
+        return Remedy("to keep the cluster, {way}", way=way)
+    declare = Manual(Action.UNDO_EDIT, "declare it again if it was deleted")
+    return Remedy("to keep the cluster, {declare}, and {way}", declare=declare, way=way)
+
+
+def _advise_return(
+    cluster: DesiredCluster, rows: tuple[Row, ...], erased: list[Row], forgotten: list[Row]
+) -> Remedy:
+    """Return the steps that bring back the members which a destroy may have uninstalled."""
+    empty = [row for row in erased if has_lost_data(row)]
+    found = cluster.remains
+    keeps_data = found is not None and found.kept is erased_members.Kept.DATA
+    if (empty or found) and not (keeps_data or any(row.observed.healthy for row in rows)):
+        voters = [row for row in rows if row.observed.is_voter]
+        # Without a quorum there is no member list, so a member that the state lacks has no row.
+        seen = {each for row in rows for each in (row.name, row.host)}
+        unseen = {*(found.gone if found else ())} - seen
+        left = sum(row not in empty and row not in forgotten for row in voters)
+        if left < quorum(len(voters) + len(unseen) or 1):
+            return RESTORE
+    starts = [row.start_machine for row in forgotten if row.may_be_gone]
+    # An update installs a node again by itself only if the state has recorded its uninstall.
+    unrecorded = (row for row in erased if row not in empty and not _is_forgotten(row, found))
+    edits = [*(row.next_rejoin for row in empty), *(row.next_repair for row in unrecorded)]
+    raises = (Text("set {edit} on {name}", edit=each, name=each.instance) for each in edits)
+    words = join(", ", [*(each.words for each in starts), *raises])
+    return Remedy(
+        "{first}{then}run {up}",
+        first=aside(words),
+        then=", and " if words else "",
+        **{f"step{index}": step for index, step in enumerate((*starts, *edits))},
         up=UP,
     )
-    return StatusFinding(type_, problem, finish, alternative=rejoin if has_quorum else NO_REMEDY)
 
 
 def _is_uninstalled(row: Row) -> bool:
-    """Return whether the state or the node shows that the member is uninstalled.
+    """Return whether the node confirms that the member is uninstalled."""
+    facts = row.facts
+    is_gone = (
+        facts is not None and (facts.data == "none" or row.is_bare) and not facts.missing_mount
+    )
+    return is_gone and bool(row.observed.error)
 
-    The state alone is not enough: it may have missed the uninstall, or a later update may have
-    reinstalled the files.
-    """
-    assert row.declared is not None
-    return not row.declared.is_installed or (row.facts is not None and row.facts.data == "none")
+
+def _is_forgotten(row: Row, found: erased_members.Remains | None) -> bool:
+    """Return whether the state no longer has the installation of a member."""
+    return found is not None and not {row.name, row.host}.isdisjoint(found.gone)
 
 
 def _hand_back_finding(cluster: DesiredCluster, rows: tuple[Row, ...]) -> StatusFinding:

@@ -14,6 +14,7 @@ from etcd_component.status.output import formats
 from etcd_component.status.results import Observation
 from tests.unit.status.observations import (
     listed_member,
+    members,
     plain_certificates,
     with_facts,
     with_members,
@@ -65,8 +66,8 @@ def test_only_our_own_terms_are_translated_for_a_program_with_arguments(well) ->
     assert "etcd_data {x}; raise `rejoin` to remove it" in render(finding.line, Terms.ARGUMENTS)
 
 
-def test_an_edit_whose_value_the_reader_chooses_has_the_value_null(well) -> None:
-    lost = well
+def test_an_edit_whose_value_the_reader_chooses_has_the_value_null() -> None:
+    lost = members(5)
     for seq in (1, 2, 3):
         lost = with_facts(with_status(lost, seq, error="refused"), seq, stage="lost", unit="failed")
     (cluster,) = json.loads(json.dumps(formats.as_json("test", [analyze(lost)])))["clusters"]

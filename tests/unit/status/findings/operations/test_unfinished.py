@@ -284,11 +284,43 @@ def test_a_cluster_that_serves_after_half_a_destroy_is_shown_with_its_health(wel
         assert "to finish it, run `etcd-cluster destroy`" in finding.message
 
 
-def test_a_destroy_that_has_uninstalled_a_member_is_to_be_finished(well, destroyed):
-    seen = replace(well, cluster=destroyed["etcd-1-node"])
-    (finding,) = analyze(with_status(seen, 1, error="connection refused")).findings
-    assert "has uninstalled etcd-1" in finding.message
-    assert finding.steps == (DESTROY,)
+def test_a_dead_machine_that_the_state_lacks_is_not_called_uninstalled(well, destroyed):
+    report = analyze(off(replace(well, cluster=destroyed["etcd-1-node"]), 1))
+    (finding,) = report.findings
+    assert "uninstalled" not in finding.message
+    start, update = fix.steps_of(report)
+    assert (start.action, start.instance, update) == (Action.START_MACHINE, "etcd-1", UP)
+    assert "etcd_seq: 1, etcd_lost: true" in formats.as_text([report], width=100, colour=False)
+    assert finding.alternative.steps == (DESTROY,)
+
+
+def test_a_node_that_the_state_lacks_is_asked_whether_it_is_uninstalled(well, destroyed):
+    seen = replace(silent(well, 1), cluster=destroyed["etcd-1-node"])
+    assert seen.cluster.members[0].login == well.cluster.members[0].login
+    bare = Facts("", "", "none", data="none")
+    report = analyze(replace(seen, facts={**seen.facts, "etcd-1": bare}))
+    assert fix.steps_of(report) == (Edit("etcd_rejoin", 1, "etcd-1"), UP)
+
+
+@pytest.mark.parametrize(
+    ("last", "edits"), [("etcd-1-guard", [Edit("etcd_repair", 1, "etcd-1")]), ("etcd-1-node", [])]
+)
+def test_an_uninstalled_member_that_has_its_data_does_not_rejoin(well, destroyed, last, edits):
+    seen = replace(silent(well, 1), cluster=destroyed[last])
+    bare = Facts("", "", "none", data="whole")
+    report = analyze(replace(seen, facts={**seen.facts, "etcd-1": bare}))
+    assert fix.steps_of(report) == (*edits, UP)
+
+
+def test_a_destroy_that_has_erased_all_members_is_undone_with_a_final_snapshot(well, destroyed):
+    seen = replace(well, cluster=destroyed["etcd-1-guard"], status=ClusterStatus(error="none"))
+    for seq in (1, 2, 3):
+        seen = with_facts(silent(seen, seq), seq, stage="none", data="none", owner="", unit="")
+    report = analyze(seen)
+    copy, *others = fix.steps_of(report)
+    assert "final snapshot" in copy.words
+    assert others == [Edit("etcd_restore", {"from": "./final.db", "number": 1}), UP]
+    assert report.findings[0].alternative.steps == (DESTROY,)
 
 
 @pytest.mark.parametrize("last", ["etcd-1-guard", "etcd-1-node"])
@@ -299,12 +331,12 @@ def test_no_destroy_is_advised_for_a_stack_with_other_clusters(well, destroyed, 
     assert finding.steps[0] != UP
 
 
-def test_members_whose_uninstall_is_not_in_the_state_are_not_advised_to_be_kept(well, destroyed):
+def test_a_member_whose_node_confirms_its_uninstall_rejoins_while_the_others_serve(well, destroyed):
     seen = replace(well, cluster=destroyed["etcd-1-guard"])
     finding = analyze(with_facts(silent(seen, 2), 2, stage="none", data="none")).findings[0]
     assert "has uninstalled etcd-2" in finding.message
-    assert finding.steps == (DESTROY,)
-    assert "then raise etcd_rejoin on the uninstalled hosts" in finding.alternative
+    assert finding.steps == (Edit("etcd_rejoin", 1, "etcd-2"), UP)
+    assert finding.alternative.steps == (DESTROY,)
     assert analyze(seen).findings[0].steps == (UP,)
 
 

@@ -1,0 +1,183 @@
+"""The rule that the closing Fix is not refused for Patroni's sake.
+
+An update or a defragmentation may take a serving voter away only if each Patroni keeps etcd
+(`plan.patroni.rule`). This module passes what the status has seen to the judge and to the checks of
+that rule, and puts their cures first. No recovery is held up. Nothing here performs I/O.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+
+from etcd_component.advice.database_servers import WITH_CONFIGURATION
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit, Manual, Step
+from etcd_component.advice.text import Text, capitalise, join
+from etcd_component.etcd_api.members import NOSPACE
+from etcd_component.etcd_api.quorum import can_spare_one
+from etcd_component.plan.delivery import login_verdicts, reachability, stored_logins, verification
+from etcd_component.plan.delivery import reachability_problems as problems
+from etcd_component.plan.delivery.login_verdicts import Patroni, Verdict
+from etcd_component.plan.delivery.reachability_types import Interruption
+from etcd_component.plan.observations import LoginsView
+from etcd_component.plan.patroni import judge
+from etcd_component.plan.patroni.instructions import name_scopes, setting_to_accept
+from etcd_component.plan.patroni.judge import Harm
+from etcd_component.plan.patroni.risk import RESUME
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.patroni.scope import Scope
+from etcd_component.ssh.diagnosis.failures import Failure, Kind
+from etcd_component.status.results import Report
+from etcd_component.status.triage import least_destructive
+
+_RESTART_ALL = frozenset({"etcd_quota", "etcd_version"})
+_RECOVERIES = frozenset({Operation.CREATE, Operation.RESTORE, Operation.DESTROY})
+"""The half-done operations whose update asks no database server."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Refusal:
+    """Why a command would be refused, and how to get past that."""
+
+    reason: str
+    scopes: Sequence[Scope]
+    cure: Sequence[Step]
+    other_ways: Sequence[str] = ()
+    afterwards: Sequence[Step] = ()
+
+
+def with_cure_first(steps: Sequence[Step], report: Report) -> list[Step]:
+    """Return the steps, preceded by those without which their update or command is refused."""
+    if (found := next(_find_refusals(steps, report), None)) is None:
+        return [*steps]
+    # A member's return waits for no database server, so leave the rest to the next Fix.
+    if starts := least_destructive.starts(report):
+        return starts
+    if recovery := [each for each in steps if _repairs_absent_member(each, report)]:
+        return [*recovery, UP]
+    accept = setting_to_accept((each.name for each in found.scopes), report.cluster.accept_demotion)
+    ways = (*found.other_ways, "To accept the demotion instead, set " + accept)
+    explanation = Text(
+        "without that, the next step is refused, because {reason}. {ways}",
+        reason=found.reason,
+        ways=join(". ", map(capitalise, ways)),
+    )
+    return [*found.cure, Manual(Action.DECIDE, explanation), *steps, *found.afterwards]
+
+
+def _repairs_absent_member(step: Step, report: Report) -> bool:
+    absent = {row.name for row in report.rows if not row.observed.healthy}
+    return isinstance(step, Edit) and step.instance in absent
+
+
+def _find_refusals(steps: Sequence[Step], report: Report) -> Iterator[_Refusal]:
+    if not (report.has_quorum and report.postgres and report.postgres.reading.is_current):
+        return
+    edited = {each.parameter for each in steps if isinstance(each, Edit)}
+    has_nospace = any(each.kind == NOSPACE for each in report.raised)
+    if report.situation.under_way & _RECOVERIES or (has_nospace and DEFRAG in steps):
+        return
+    view, stopping = _logins_view(report), _stopping_voters(steps, report)
+    changes_login = UP in steps and Operation.PASSWORD_ROTATION in report.situation.under_way
+    restores = "etcd_restore" in edited
+    if UP in steps and (stopping or changes_login or restores):
+        yield from _silent_servers(view)
+    # etcd stores no pause under an alarm, and the update that ends the alarm needs none.
+    if not report.raised and (restores or (stopping and not can_spare_one(report.voters))):
+        yield from _outage(Harm.LONG_GAP if restores else Harm.BRIEF_GAP, view)
+    yield from _last_voters(stopping, view, report)
+
+
+def _stopping_voters(steps: Sequence[Step], report: Report) -> list[str]:
+    """Return the serving voters that these steps restart, remove or pause."""
+    edits = [each for each in steps if isinstance(each, Edit)]
+    is_for_all = DEFRAG in steps or any(each.parameter in _RESTART_ALL for each in edits)
+    names = {each.instance for each in edits if each.parameter == "etcd_repair"}
+    if UP in steps and report.situation.under_way:
+        members = report.cluster.members
+        is_joining = Operation.GROW in report.situation.under_way
+        names |= {
+            each.name
+            for each in members
+            if each.files and not each.files.rolled_out and not (is_joining and each.is_changing)
+        }
+    serving = (row.name for row in report.rows if row.observed.is_voter and row.observed.healthy)
+    return [name for name in serving if is_for_all or name in names]
+
+
+def _logins_view(report: Report) -> LoginsView:
+    """Return the protected scopes and the servers' answers, as an update's checks take them."""
+    assert report.postgres is not None
+    cluster, reading = report.cluster, report.postgres.reading
+    declared, rows = cluster.patroni_clients, report.clients.rows if report.clients else ()
+    hosted = [each.client for each in cluster.hosted if each.client.name in declared]
+    prefixes = {each.name: declared[each.name] for each in hosted}
+    return LoginsView(
+        replace(reading, scopes=tuple(judge.protected(reading.scopes, cluster.accept_demotion))),
+        reports={
+            name: {row.address: row.report for row in rows if row.client == name}
+            for name in prefixes
+        },
+        prefixes=prefixes,
+        copied_prefixes=[keys for name, keys in declared.items() if name not in prefixes],
+        listed=login_verdicts.listed_addresses(hosted),
+        may_list_more=not rows,
+    )
+
+
+def _silent_servers(view: LoginsView) -> Iterator[_Refusal]:
+    # The status asks for no stored logins, so leave out the Patronis that a server has shown.
+    reports = (each for of_client in view.reports.values() for each in of_client.values())
+    shown = {(each.prefix, each.name) for each in verification.own_programs(reports)}
+    silent = [
+        each
+        for each in login_verdicts.judge_patronis(view, *view.prefixes.values())
+        if each.verdict is Verdict.SILENT and (each.scope.prefix, each.member.name) not in shown
+    ]
+    if silent:
+        found = stored_logins.object_to_silent(view, silent)
+        cure = dict.fromkeys(step for each in silent for step in _advise_on_server(each, view))
+        yield _Refusal(found.text, found.scopes, [*cure], stored_logins.ways_past_silent(silent))
+
+
+def _advise_on_server(patroni: Patroni, view: LoginsView) -> Iterator[Step]:
+    servers = login_verdicts.silent_servers(patroni.scope, patroni.member, view)
+    for address, error in servers:
+        words = f"bring the database server {address} back, so that it accepts an SSH login"
+        if isinstance(error, Failure) and error.kind is not Kind.UNCLEAR:
+            obstacle = verification.failed_visit_obstacle(address, error)
+            yield Manual(Action.OTHER, "correct the login to " + str(obstacle), server=address)
+        else:
+            yield Manual(Action.START_MACHINE, words, server=address)
+    if not servers:
+        address = login_verdicts.unlisted_address(patroni.scope, patroni.member, view)
+        yield from problems.advise_on_unlisted_primary(address).steps
+
+
+def _outage(harm: Harm, view: LoginsView) -> Iterator[_Refusal]:
+    if exposed := judge.harmed(harm, view.reading):
+        scopes = name_scopes(exposed)
+        pause = Text(
+            "run `patronictl pause --wait` on a database server of {scopes} ({how})",
+            scopes=scopes,
+            how=WITH_CONFIGURATION,
+        )
+        reason = "etcd has no quorum meanwhile, so Patroni could demote its primary"
+        resume = Manual(Action.OTHER, RESUME)
+        yield _Refusal(reason, exposed, [Manual(Action.OTHER, pause)], afterwards=[resume])
+
+
+def _last_voters(stopping: Sequence[str], view: LoginsView, report: Report) -> Iterator[_Refusal]:
+    members = (row.observed for row in report.rows)
+    voters = {each.name: each.address for each in members if each.is_voter and each.healthy}
+    seen = reachability.from_probes(view, voters)
+    for name in stopping:
+        if not (endangered := seen.endangered_by(Interruption("stop", (name,), is_brief=True))):
+            continue
+        scopes = tuple(dict.fromkeys(each.scope for each in endangered))
+        at_risk = replace(view, reading=replace(view.reading, scopes=scopes))
+        silent = next(_silent_servers(at_risk), None)
+        yield _Refusal(
+            problems.describe_all(endangered),
+            scopes,
+            silent.cure if silent else problems.advise_all(endangered).steps,
+            [*problems.advise_on_pause("", is_brief=not report.raised)],
+        )
