@@ -51,8 +51,9 @@ def with_cure_first(steps: Sequence[Step], report: Report) -> list[Step]:
     # A member's return waits for no database server, so leave the rest to the next Fix.
     if starts := least_destructive.starts(report):
         return starts
-    if recovery := [each for each in steps if _repairs_absent_member(each, report)]:
-        return [*recovery, UP]
+    serving = {row.name for row in report.rows if row.observed.healthy}
+    if any(isinstance(each, Edit) and each.instance not in {"", *serving} for each in steps):
+        return [each for each in steps if not (isinstance(each, Edit) and each.instance in serving)]
     accept = setting_to_accept((each.name for each in found.scopes), report.cluster.accept_demotion)
     ways = (*found.other_ways, "To accept the demotion instead, set " + accept)
     explanation = Text(
@@ -61,11 +62,6 @@ def with_cure_first(steps: Sequence[Step], report: Report) -> list[Step]:
         ways=join(". ", map(capitalise, ways)),
     )
     return [*found.cure, Manual(Action.DECIDE, explanation), *steps, *found.afterwards]
-
-
-def _repairs_absent_member(step: Step, report: Report) -> bool:
-    absent = {row.name for row in report.rows if not row.observed.healthy}
-    return isinstance(step, Edit) and step.instance in absent
 
 
 def _find_refusals(steps: Sequence[Step], report: Report) -> Iterator[_Refusal]:

@@ -111,6 +111,14 @@ def test_no_recovery_waits_for_the_server(well):
     assert steps_of(report(during(well, Operation.DESTROY, 1, 2, 3))) == (UP,)
 
 
+def test_a_rejoin_keeps_the_version_that_it_needs(well):
+    seen = during(well, Operation.UPGRADE, 1, 2, 3)
+    seen = with_status(with_status(seen, 1, version="3.5.35"), 3, version="3.5.35")
+    seen = with_facts(silent(seen, 2), 2, stage="lost", data="none", unit="failed")
+    back, rejoin = Edit("etcd_version", "3.5.35"), Edit("etcd_rejoin", 1, "etcd-2")
+    assert steps_of(report(seen)) == (back, rejoin, UP)
+
+
 def test_a_member_that_the_update_would_start_does_not_wait_for_the_server(well):
     seen = with_facts(silent(during(well, Operation.RESTART, 2, 3), 2), 2, unit="inactive")
     assert steps_of(report(seen)) == (Command("systemctl start --no-block etcd", "etcd-2"),)
