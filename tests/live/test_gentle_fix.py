@@ -9,7 +9,7 @@ from dev.nodes.inspection import FIRST, shell
 from dev.waiting import eventually
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from tests.live.conftest import inventory
-from tests.live.data import back_up
+from tests.live.data import back_up, keys
 from tests.live.hosts import names
 from tests.live.patroni_pair import leader_and_replica, pair, same_primary, start_with_hosts
 from tests.live.runs import assert_refused, up, words
@@ -171,7 +171,9 @@ def test_an_interrupted_restore_says_that_etcd_is_down(nodes, backed_up, connect
 
 
 @pytest.mark.feature("patroni")
-def test_a_silent_primary_comes_before_the_update_and_a_stop_frees_its_client(pair, project):
+def test_a_silent_primary_comes_before_the_update_and_a_stop_frees_its_client(
+    pair, project, connect
+):
     stack = start_with_hosts(project, pair)
     leader, replica = leader_and_replica(pair)
     with same_primary(pair):
@@ -190,4 +192,5 @@ def test_a_silent_primary_comes_before_the_update_and_a_stop_frees_its_client(pa
     (line,) = re.findall(r"to be retired, run `(.*?)` on its servers", words(up(stack)))
     for name in (replica, leader):
         pair.run_on(name, line)
+    eventually("no member keys", lambda: "/members/" not in "".join(keys(connect(stack))))
     stack.up()

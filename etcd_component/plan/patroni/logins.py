@@ -356,7 +356,7 @@ class Logins:
             way = (
                 f"keep a client of kind patroni with `hosts` and the prefix {self._prefix(scope)}."
                 " To replace a client, add the new client and delete the old client in one edit."
-                f" To copy its files by hand, keep it, and delete its {_name_fields(hosted)}"
+                f" To go on without `hosts`, keep it, and delete its {_name_fields(hosted)}"
             )
         elif hint := self._recommend_hosts(scope, lost):
             way = Text("{hint}. Otherwise, {way}", hint=hint, way=way)
@@ -583,7 +583,8 @@ def _advise_retiring(scope: Scope) -> str:
     resume = "end its pause, " if scope.has_pause else ""
     return (
         f"If the scope is to be retired, {resume}run `systemctl stop patroni` on its servers, the"
-        " primary last, which stops PostgreSQL too, and repeat this update"
+        f" primary last, which stops PostgreSQL too. Repeat this update after {scope.ttl} s, when"
+        " its keys have expired"
     )
 
 
