@@ -159,11 +159,10 @@ def test_lost_data_is_restored_with_the_printed_edit(nodes, backed_up, connect, 
 
 @pytest.mark.feature("restore")
 def test_an_interrupted_restore_says_that_etcd_is_down(nodes, backed_up, connect):
-    stack, others = with_a_key(backed_up, connect), (FIRST + 1, THIRD)
+    stack = with_a_key(backed_up, connect)
     stack.edit(etcd_restore={"from": back_up(nodes), "number": 1})
     stack.kill_up_when("restore-stop created")
-    stop = "! systemctl is-active -q etcd && echo stopped"
-    eventually("both are stopped", lambda: all(shell(nodes, n, stop, check=False) for n in others))
+    eventually("no quorum", lambda: not read_status(stack).cluster["has_quorum"])
     found = report(stack)
     assert found["verdict"] == "RESTORE UNFINISHED. etcd is down until the restore is finished"
     follow(stack, found["fix"])
