@@ -170,7 +170,7 @@ def test_the_restarts_end_as_soon_as_writes_are_back(defrag, fake, cure, restart
 @pytest.mark.parametrize(
     ("has_alarm", "stopped", "end"),
     [
-        (True, (), "PostgreSQL cluster main has the primary db-1."),
+        (True, (), "has the primary db-1. Run `etcd-cluster status test` to check the rest."),
         (True, (PREFIX,), "Run `etcd-cluster status test`, and follow its fix."),
         (False, (), "the alarm NOSPACE is not raised"),
     ],
