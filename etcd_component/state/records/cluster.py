@@ -11,6 +11,7 @@ from typing import Any
 
 from etcd_component.advice.terms import Terms
 from etcd_component.model import Delivery, Instance, releases
+from etcd_component.model.backup import DIRECTORY
 from etcd_component.model.decoding import from_json
 from etcd_component.model.zones import Zones
 from etcd_component.shared.access.removed import RemovedAccess
@@ -198,6 +199,12 @@ class ClusterRecord:
         if self.declared:
             return bool(self.declared.get("backup"))
         return any(each.backed_up_before is not None for each in instances)
+
+    @property
+    def keeps_backups_elsewhere(self) -> bool:
+        """Whether an installed backup target is not the default directory of the nodes."""
+        targets = self.installed_backup.get("targets", {}).values()
+        return any(each.get("directory") != DIRECTORY for each in targets)
 
     @property
     def is_backup_undecided(self) -> bool:

@@ -155,7 +155,8 @@ class DesiredCluster:
     """Whether a destroy is refused until an update has set `etcd_safeguard: false`."""
     is_backup_undecided: bool = False
     """Whether the cluster has no backups, and no update has recorded `etcd_backup: false`."""
-    has_backups: bool = False
+    keeps_backups_elsewhere: bool = False
+    """Whether a backup target is not the default directory, and so may outlast the machines."""
     has_final_snapshots: bool = False
     """Whether a destroy leaves a snapshot on each node whose data it deletes."""
     accept_demotion: tuple[str, ...] = ()
@@ -335,7 +336,7 @@ def build_if_formed(record: ClusterRecord) -> DesiredCluster | None:
         situation=_situation(record),
         zones=record.zones,
         is_backup_undecided=record.is_backup_undecided,
-        has_backups=record.has_backups,
+        keeps_backups_elsewhere=record.keeps_backups_elsewhere,
         has_final_snapshots=infer_kept(record) is not Kept.NOTHING,
         accept_demotion=record.accept_demotion,
         serves_pigsty=(adopted is not None and adopted.origin == PIGSTY)

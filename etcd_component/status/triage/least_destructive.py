@@ -72,6 +72,10 @@ def has_lost_all_data(report: Report) -> bool:
     return bool(report.rows) and all(map(has_lost_data, report.rows))
 
 
+def _keeps_backups(row: Row) -> bool:
+    return bool(row.facts and (row.facts.backups or row.facts.has_unreadable_backup_settings))
+
+
 def with_restore_source(steps: Sequence[Step], report: Report) -> list[Step]:
     """Replace the advice to choose a restore with the edit, if the nodes leave no choice.
 
@@ -87,9 +91,9 @@ def with_restore_source(steps: Sequence[Step], report: Report) -> list[Step]:
         source = left[0].name
     elif report.is_being_destroyed and report.cluster.has_final_snapshots:
         first, source = [erased_members.COPY_FINAL_SNAPSHOT], erased_members.FINAL_FILE
-    elif report.cluster.has_backups:
+    elif report.cluster.keeps_backups_elsewhere or any(map(_keeps_backups, report.rows)):
         source = "latest"
     else:
-        words = f"the cluster has no backups, so copy a snapshot that you have saved to {_SNAPSHOT}"
+        words = f"no node has backups, so copy a snapshot that you have saved to {_SNAPSHOT}"
         first, source = [Manual(Action.OTHER, words)], _SNAPSHOT
     return [*first, Edit("etcd_restore", {"from": source, "number": report.next_restore}), UP]

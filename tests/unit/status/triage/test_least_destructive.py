@@ -8,6 +8,7 @@ from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Edit, Edi
 from etcd_component.plan.destroy.erased_members import advise_removal
 from etcd_component.shared.diagnosis.finding_type import Urgency
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.protocol.facts import BackupFacts
 from etcd_component.status.analysis import analyze
 from etcd_component.status.catalogue import all_types
 from etcd_component.status.collect.members import ClusterStatus
@@ -45,8 +46,8 @@ def stopped(seen, *seqs, **facts):
     return seen
 
 
-def emptied(seen, *seqs):
-    return stopped(seen, *seqs, stage="lost", data="none")
+def emptied(seen, *seqs, **facts):
+    return stopped(seen, *seqs, stage="lost", data="none", **facts)
 
 
 def leaderless(seen):
@@ -127,7 +128,7 @@ def test_no_member_is_started_by_hand_during_a_restore(well):
 
 
 def with_backups(seen, **fields):
-    return replace(seen, cluster=replace(seen.cluster, has_backups=True, **fields))
+    return replace(seen, cluster=replace(seen.cluster, keeps_backups_elsewhere=True, **fields))
 
 
 def test_with_all_data_lost_the_status_says_so_and_prints_the_edit(well):
@@ -138,10 +139,15 @@ def test_with_all_data_lost_the_status_says_so_and_prints_the_edit(well):
     assert text.endswith("    etcd_restore: { from: latest, number: 3 }\n")
 
 
-def test_without_backups_the_restore_needs_a_file(well):
-    seen = replace(well, cluster=replace(well.cluster, has_backups=False))
-    copy, edit, _ = fix(emptied(seen, 1, 2, 3))
+def test_without_a_backup_that_survives_the_restore_needs_a_file(well):
+    copy, edit, _ = fix(emptied(well, 1, 2, 3, backups=()))
     assert edit.value["from"] in copy.words
+
+
+def test_a_node_that_has_lost_only_the_data_still_has_its_backups(well):
+    local = BackupFacts("local", 3600, 0, since=1, taken=1, verified=0, error="")
+    edit, _ = fix(emptied(well, 1, 2, 3, backups=(local,)))
+    assert edit.value["from"] == "latest"
 
 
 def test_the_last_member_with_data_is_restored_and_not_a_backup(well):
