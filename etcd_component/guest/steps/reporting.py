@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import re
 import shlex
+import time
 from dataclasses import replace
 from pathlib import Path
 
@@ -69,6 +70,7 @@ def describe_program(
             needs_restart=not all(map(safe_files.is_same, loaded.paths, found.access.paths)),
             has_loaded_login=loaded.has_login,
             reload_is_due=loaded.reload_is_due,
+            uptime=int(time.time() - process.started),
         )
     else:
         program = _compare_start_time(request, changes, installation, program)

@@ -205,6 +205,8 @@ class ClientProgram:
 
     Empty if this Patroni has no keys there, or the keys were not read.
     """
+    uptime: int | None = field(default=None, compare=False)
+    """The seconds since a running Patroni was started; None for any other program."""
 
     @property
     def member_key(self) -> str:

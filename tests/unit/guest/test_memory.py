@@ -7,6 +7,7 @@ import pytest
 
 from etcd_component.guest.patroni import memory
 from etcd_component.shared.io.output import Refusal
+from tests.support.running.waiting import NEVER
 
 
 def notes():
@@ -44,6 +45,13 @@ def test_a_visit_without_a_change_leaves_no_trace_beside_vip_manager(server, etc
     server.start()
     assert server.visit(bundle, tries_login=False).programs[0].has_loaded_login
     assert not memory.DIRECTORY.exists()
+
+
+def test_only_a_running_patroni_has_an_uptime(server, etcd):
+    server.one_file(bundle := etcd.bundle())
+    assert server.visit(bundle, tries_login=False).programs[0].uptime is None
+    server.start()
+    assert 0 <= server.visit(bundle, tries_login=False).programs[0].uptime < NEVER
 
 
 def test_the_wait_for_another_visit_ends(server, monkeypatch):

@@ -158,13 +158,15 @@ def cure_block(servers: ScopeServers) -> Cure | None:
 def end_pause(servers: ScopeServers) -> Remedy | None:
     """Return the next steps to end the pause of a scope with a working leader, if it may end now.
 
-    After a power outage, the leader's key outlives its server. A resume would then promote a
-    replica, so the leader must have renewed its key since.
+    After a power outage or a quick reboot, the leader's key outlives its PostgreSQL. A resume would
+    then promote a replica, so the leader must have renewed its key since.
     """
     scope, view = servers.scope, servers.view
     if not scope.leading or not servers.is_confirmed(scope.leading) or scope.is_paused is None:
         return None
     if view.etcd.exit or not view.has_served_for(scope.ttl):
+        return None
+    if servers.may_have_leftover_key(scope.leading):
         return None
     # Start a stopped Patroni before the resume, because its PostgreSQL may be a second primary.
     starts = [each.step for each in servers.absent if isinstance(each.step, Command)]

@@ -95,6 +95,11 @@ class ScopeServers:
         found = self.patronis.get(member.name)
         return found[1].is_running if found else not self.are_inspected
 
+    def may_have_leftover_key(self, member: Server) -> bool:
+        """Return whether a member's key may be from before the last start of its Patroni."""
+        _, program = self.patronis.get(member.name, ("", ClientProgram()))
+        return program.uptime is not None and program.uptime <= self.scope.ttl
+
     def patronictl(self, name: str, verb: str, *arguments: str) -> Command | None:
         """Return a patronictl command for a member's server; None if its address is unknown."""
         advertised = (at for each in self.scope.servers if each.name == name for at in each.hosts)

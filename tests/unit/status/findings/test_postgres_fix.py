@@ -21,7 +21,7 @@ from tests.unit.status.observations import off, plain_certificates, with_nospace
 
 __all__ = ["plain_certificates"]
 
-UP, STOPPED, DEAD = "up", "stopped", "dead"
+UP, BOOTED, STOPPED, DEAD = "up", "booted", "stopped", "dead"
 END, LIMIT = 0x5000000, 2**20
 PAUSE = {"config": {"ttl": 30, "pause": True}}
 STANDBY = {"config": {"ttl": 30, "pause": True, "standby_cluster": {"host": "elsewhere"}}}
@@ -54,7 +54,8 @@ def failover(number):
 def answer(number, state):
     if state == DEAD:
         return DeliveryReport("pg", "timed out", has_answered=False)
-    return server(name=f"db-{number}", scope="main", is_running=state == UP)
+    uptime = {UP: 31, BOOTED: 30}.get(state)
+    return server(name=f"db-{number}", scope="main", is_running=state != STOPPED, uptime=uptime)
 
 
 @pytest.fixture
@@ -202,6 +203,14 @@ def test_a_pause_that_may_end_is_the_fix_but_no_problem(status):
 )
 def test_no_resume_is_advised_while_the_leaders_key_may_be_a_leftover_or_etcd_ails(status, doubt):
     assert RESUME not in str(status((PRIMARY, replica()), PAUSE | LEADS, **doubt).postgres.fix)
+
+
+def test_only_the_leaders_own_reboot_delays_the_resume(status):
+    """Its keys still call it a running primary, until its new Patroni writes them."""
+    rebooted = status((PRIMARY, replica(64)), PAUSE | LEADS, (BOOTED, UP))
+    assert fix(rebooted) == []
+    assert "still does 30 s later" in words(rebooted)
+    assert fix(status((PRIMARY, replica(64)), PAUSE | LEADS, (UP, BOOTED))) == [(1, RESUME)]
 
 
 def test_a_paused_standby_cluster_resumes_once_all_members_are_listed(status):
