@@ -36,22 +36,22 @@ class Drill:
         pair.eventually("a row on the replica", lambda: self._has_rows(self.replica))
 
     @contextmanager
-    def lagging(self) -> Iterator[None]:
-        """Meanwhile the replica does not reach the primary, and is too far behind to take over."""
+    def lagging(self, rows: int = _BEYOND_LAG_LIMIT) -> Iterator[None]:
+        """Meanwhile the replica does not reach the primary, and lacks so many rows."""
         lab, primary = self.pair.lab, number_of(self.primary)
         lab.cut(number_of(self.replica), primary)
         try:
             self.pair.sql_on(
                 primary, "select pg_terminate_backend(pid, 20000) from pg_stat_replication"
             )
-            self.write_rows()
+            self.write_rows(rows)
             yield
         finally:
             lab.heal(primary)
 
-    def write_rows(self) -> None:
-        """Commit many rows, and wait until the leader has published its position."""
-        self.rows.insert_many(_BEYOND_LAG_LIMIT)
+    def write_rows(self, count: int) -> None:
+        """Commit rows, and wait until the leader has published its position."""
+        self.rows.insert_many(count)
         leader = Pair(self.pair.lab, tuple(map(number_of, self._primaries())))
         for _ in range(2):
             leader.wait_for_contact()
@@ -91,7 +91,7 @@ class Drill:
 
     def recover(self) -> int:
         """Follow the status to the end, and return the number of Fixes. Raises Violation."""
-        on_call = OnCallInDisaster(self.scene, self._require_recovered)
+        on_call = OnCallInDisaster(self.scene, self._require_end)
         on_call.follow()
         self.rows.stop()
         if lost := self.rows.lost():
@@ -99,9 +99,11 @@ class Drill:
         self.rows.insert_many(1)
         return on_call.rounds
 
-    def _require_recovered(self) -> None:
+    def _require_end(self) -> None:
         require(ONE_PRIMARY, len(self._primaries()), 1)
-        require(NO_PAUSE, self._is_paused(), expected=False)
+        # A primary that lacks rows has already taken other writes, so no Fix can save the drill.
+        if not self.rows.lost():
+            require(NO_PAUSE, self._is_paused(), expected=False)
 
     def _primaries(self) -> tuple[int, ...]:
         return tuple(filter(self._is_primary, SERVERS))

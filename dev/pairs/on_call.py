@@ -159,14 +159,14 @@ class OnCall(_Person):
 class OnCallInDisaster(_Person):
     """Follows the Fix for etcd, then that for PostgreSQL, and waits while neither is new."""
 
-    def __init__(self, scene: Scene, require_recovered: Callable[[], None]) -> None:
-        """`require_recovered` raises Violation unless PostgreSQL itself is well."""
+    def __init__(self, scene: Scene, require_end: Callable[[], None]) -> None:
+        """`require_end` looks at PostgreSQL itself, and raises Violation while work is left."""
         super().__init__(scene, FIXES)
-        self._require_recovered = require_recovered
+        self._require_end = require_end
         self._remedy: Remedy = ()
 
     def follow(self) -> None:
-        """Go on until the status exits with 0 and PostgreSQL is well. Raises Violation."""
+        """Go on until the status exits with 0 and no work is left. Raises Violation."""
         while True:
             self._scene.settle()
             require_soon(self._read_advice, RECOVERY)
@@ -182,7 +182,7 @@ class OnCallInDisaster(_Person):
         text, seen = status.text, f"exit status {status.status}"
         if not status.status:
             try:
-                self._require_recovered()
+                self._require_end()
             except Violation as violation:
                 seen += f", but not {violation}"
             else:

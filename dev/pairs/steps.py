@@ -9,6 +9,7 @@ from dev.pairs.operations import raised_quota
 from dev.pairs.scene import Scene
 from dev.walk.model import Cluster
 from etcd_component.advice.remedy import UP, Action, Command, Edit, EditKind, Manual, Step
+from etcd_component.plan.destroy.erased_members import COPY_FINAL_SNAPSHOT, FINAL_FILE
 
 _OF_HOSTS = {"etcd_repair", "etcd_rejoin", "etcd_lost"}
 _RAISED = {"etcd_quota", "etcd_cert_generation"}
@@ -29,7 +30,7 @@ def can_take(scene: Scene, step: Step) -> bool:
         return bool(_machines_to_start(scene, step))
     if step.action is Action.UNDO_EDIT:
         return len(scene.story.inventories) > 1
-    return step.action in _BY_HAND or step in (REMOVE_MEMBER, ADD_SUCCESSOR)
+    return step.action in _BY_HAND or step in (REMOVE_MEMBER, ADD_SUCCESSOR, COPY_FINAL_SNAPSHOT)
 
 
 def needs_gone_machine(scene: Scene, step: Step) -> bool:
@@ -111,6 +112,8 @@ def _by_hand(scene: Scene, step: Manual) -> None:
         troubles.remove_silent_members(scene)
     elif step == ADD_SUCCESSOR:
         scene.edit(scene.cluster.adding(scene.machine_of(scene.cluster.last + 1)))
+    elif step == COPY_FINAL_SNAPSHOT:
+        troubles.copy_final_snapshot(scene, FINAL_FILE)
     elif action is Action.MAKE_ROOM:
         troubles.make_room(scene)
     elif action is Action.USE_FORMER_TOOL:

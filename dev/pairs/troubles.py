@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import shutil
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
@@ -16,6 +17,7 @@ from dev.walk.damage import number_of
 from dev.walk.invariants import Violation, require_soon
 from dev.walk.model import Host
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.shared.operations.operations import Trouble
 
 QUOTA = 16
@@ -86,6 +88,14 @@ def free_disks(scene: Scene) -> None:
     """Delete the file that fills a disk."""
     for position in scene.machines.running:
         scene.site.shell(position, "rm -f /data/full")
+
+
+def copy_final_snapshot(scene: Scene, file: str) -> None:
+    """Copy the one with the highest revision from the machines to a file beside the program."""
+    roots = map(scene.machines.root, scene.machines.running)
+    found = (each for root in roots for each in root.glob(f".{FINAL_SNAPSHOTS}/*.db"))
+    newest = max(found, key=lambda each: int(each.stem.rpartition("-r")[2]))
+    shutil.copyfile(newest, scene.site.project.program / file)
 
 
 def _lose_state(scene: Scene) -> None:

@@ -32,7 +32,7 @@ LAB, SUBNET = lab_of_this_process(os.environ.get("ETCD_TEST_LAB", "test:10.10.11
 NODES = 5
 LONG = (
     *("delivery", "story", "walk", "pairs", "patroni", "readme", "released", "addresses"),
-    *("patroni_edits", "members", "members_interrupted"),
+    *("disasters", "patroni_edits", "members", "members_interrupted"),
     *("move_patroni", "cert_logins_later", "kubernetes", "zones", "adopt_upgrade", "slow_link"),
     *("lost", "from_pigsty", "monitor", "fence", "lost_data", "lost_state"),
     *("release_0_1", "releases_from_0_4", "older_releases"),

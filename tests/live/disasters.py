@@ -1,8 +1,67 @@
 """The table of disasters. Each says only whether a machine can return, and never how to recover."""
 
 from dev.pairs import troubles
+from dev.pairs.operations import OPERATIONS
+from dev.pairs.plugin import STOPPED
+from dev.pairs.points import Point
+from etcd_component.shared.operations.operations import Operation
 
 ETCD_1, ETCD_2, ETCD_3 = MEMBERS = range(3)
+FEW = 64
+"""Rows that a replica may lack and still be promoted, so that an early resume loses them."""
+
+
+def dead_machine_deleted_from_the_state(drill):
+    stack = drill.scene.site.stack
+    with drill.lagging():
+        drill.lose(ETCD_3)
+        urns = stack.pulumi("stack", "--show-urns").text.split()
+        (urn,) = (each for each in urns if each.endswith("Instance::etcd-3"))
+        deleted = stack.pulumi("state", "delete", "--target-dependents", "--force", "--yes", urn)
+        drill.scene.logged("pulumi state delete", deleted)
+
+
+def one_member_dead_and_one_stopped(drill):
+    with drill.lagging():
+        drill.lose(ETCD_3)
+        drill.run(ETCD_2, "systemctl stop etcd")
+        drill.wait_for_primary()
+
+
+def destroy_that_could_not_save_its_state(drill):
+    """A full disk under Pulumi leaves a state that has missed each uninstall."""
+    scene = drill.scene
+    scene.edit(scene.cluster.using(etcd_safeguard=False))
+    assert not scene.up().status
+    with drill.lagging(FEW):
+        for server in (drill.replica, drill.primary):
+            drill.run(server, "systemctl stop patroni")
+    drill.run(ETCD_1, "echo safeguard=true >/etc/etcd/etcd/guard")
+    assert "etcd-1 is protected" in scene.logged("destroy", scene.site.run("destroy")).text
+    drill.run(ETCD_1, "rm /etc/etcd/etcd/guard")
+    for member in MEMBERS:
+        uninstall = f"etcd-node uninstall --cluster etcd --name etcd-{member + 1}"
+        drill.run(member, f"{uninstall} --remove-data --yes")
+
+
+def interrupt_a_rollout(drill):
+    outcome = OPERATIONS[Operation.RESTART](drill.scene, Point("before", "etcd-2-rollout"))
+    assert STOPPED in outcome.text, outcome.text
+
+
+def primary_off_in_a_half_done_rollout(drill):
+    interrupt_a_rollout(drill)
+    primary_off(drill)
+
+
+def primary_gone_in_a_half_done_rollout(drill):
+    interrupt_a_rollout(drill)
+    primary_gone(drill)
+
+
+def primary_off_beside_a_nearly_full_database(drill):
+    assert troubles.write_large(drill.scene, range(140))
+    primary_off(drill)
 
 
 def primary_off(drill):
@@ -17,15 +76,33 @@ def primary_gone(drill):
 
 def power_outage_in_a_pause(drill):
     drill.pause()
-    power_outage(drill)
+    with drill.lagging(FEW):
+        drill.power_outage()
 
 
 def power_outage_with_a_stale_former_primary(drill):
     drill.run(drill.primary, "systemctl stop patroni")
     drill.wait_for_primary(drill.replica)
-    drill.write_rows()
+    drill.write_rows(FEW)
     drill.pause()
     drill.power_outage()
+
+
+def power_outage_with_patroni_disabled(drill):
+    drill.pair.run_on_both("systemctl -q disable patroni")
+    with drill.lagging(FEW):
+        drill.power_outage()
+
+
+def restore_while_the_primary_is_off(drill):
+    scene = drill.scene
+    scene.site.log_in()
+    scene.story.snapshot = scene.site.save_snapshot("older.db")
+    primary_off(drill)
+    for member in MEMBERS:
+        drill.run(member, "systemctl kill -s KILL etcd; systemctl stop etcd; rm -r /data/etcd/*")
+    outcome = OPERATIONS[Operation.RESTORE](scene, None)
+    assert not outcome.status, outcome.text
 
 
 def majority_gone(drill):
@@ -54,13 +131,30 @@ def member_boots_without_its_data(drill):
         drill.scene.machines.start([ETCD_2])
 
 
+def primary_is_reset_in_a_pause(drill):
+    """As in https://github.com/patroni/patroni/issues/2919."""
+    drill.pause()
+    with drill.lagging(FEW):
+        drill.power_off(drill.primary)
+    drill.scene.machines.start([drill.primary])
+
+
 DISASTERS = (
+    one_member_dead_and_one_stopped,
     power_outage,
     database_full_of_history,
     member_boots_without_its_data,
     majority_gone,
+    dead_machine_deleted_from_the_state,
     primary_off,
     primary_gone,
+    primary_off_in_a_half_done_rollout,
+    primary_off_beside_a_nearly_full_database,
     power_outage_in_a_pause,
     power_outage_with_a_stale_former_primary,
+    primary_is_reset_in_a_pause,
+    restore_while_the_primary_is_off,
+    destroy_that_could_not_save_its_state,
+    primary_gone_in_a_half_done_rollout,
+    power_outage_with_patroni_disabled,
 )

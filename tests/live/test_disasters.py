@@ -2,7 +2,12 @@
 
 import pytest
 
+from dev.pairs import messages
 from dev.pairs.drill import Drills
+from dev.walk.damage import number_of
+from dev.walk.invariants import NO_ROW_LOST, Violation
+from etcd_component.advice.database_servers import FIND_CONFIGURATION
+from etcd_component.advice.remedy import Command
 from tests.live import disasters
 
 pytestmark = [pytest.mark.feature("on-call", "patroni"), pytest.mark.slow]
@@ -27,3 +32,31 @@ def drill(drills, tmp_path):
 def test_fixes_end_the_disaster(drill, disaster):
     disaster(drill)
     print(f"{drill.recover()} Fixes")
+
+
+def plant(monkeypatch, server, arguments):
+    """Replace the first Fix for PostgreSQL by a wrong patronictl. Later Fixes stay as they are."""
+    wrong = Command(f"{FIND_CONFIGURATION}; patronictl {arguments} --force", server=server)
+    read, planted = messages.closing_fix, [(wrong,)]
+
+    def closing_fix(text, section=""):
+        fix = read(text, section)
+        return planted.pop() if fix and section == messages.POSTGRES and planted else fix
+
+    monkeypatch.setattr(messages, "closing_fix", closing_fix)
+
+
+def test_failover_to_the_lagging_replica_fails_the_drill(drill, monkeypatch):
+    disasters.primary_off(drill)
+    address, name = drill.scene.machines.address(drill.replica), f"node{number_of(drill.replica)}"
+    plant(monkeypatch, address, f"failover --candidate {name}")
+    with pytest.raises(Violation, match=NO_ROW_LOST):
+        drill.recover()
+
+
+def test_restart_of_the_stale_former_primary_fails_the_drill(drill, monkeypatch):
+    disasters.power_outage_with_a_stale_former_primary(drill)
+    address, name = drill.scene.machines.address(drill.primary), f"node{number_of(drill.primary)}"
+    plant(monkeypatch, address, f"restart main {name}")
+    with pytest.raises(Violation, match=NO_ROW_LOST):
+        drill.recover()

@@ -78,8 +78,8 @@ def _no_patience(monkeypatch):
     monkeypatch.setattr(on_call, "RECOVERY", -1)
 
 
-def follow(scene, require_recovered=lambda: None):
-    person = on_call.OnCallInDisaster(scene, require_recovered)
+def follow(scene, require_end=lambda: None):
+    person = on_call.OnCallInDisaster(scene, require_end)
     person.follow()
     return person.rounds
 
@@ -121,11 +121,11 @@ def test_advice_that_does_not_work_fails_the_drill(advice, reason):
 
 
 def test_exit_status_0_is_not_the_end_while_postgres_is_unwell():
-    def require_recovered():
+    def require_end():
         raise Violation("no pause", "it is paused")
 
     with pytest.raises(Violation, match="it is paused"):
-        follow(Scripted(HEALTHY), require_recovered)
+        follow(Scripted(HEALTHY), require_end)
 
 
 def test_machine_that_can_return_is_started_and_not_replaced():
