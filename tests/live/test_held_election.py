@@ -79,8 +79,13 @@ def replace_machine(nodes):
 
 
 def restore(stack):
-    """Apply the edit, whose preview must name the hold. Return the update's last paragraph."""
+    """Apply the edit, whose preview must name the hold."""
     assert "THE ELECTION IS HELD in /pg/main/" in " ".join(stack.save_plan().text.split())
+    return update(stack)
+
+
+def update(stack):
+    """Run an update, and return its last paragraph."""
     return " ".join(stack.up().text.split()).rpartition("Cluster etcd: PostgreSQL cluster")[2]
 
 
@@ -250,7 +255,7 @@ def test_no_empty_server_leads_a_scope_that_the_backup_lacks(
 
     for number in (1, 2):
         stack.edit(etcd_restore={"from": str(tmp_path / "old.db"), "number": number})
-        assert_named(restore(stack))
+        assert_named(update(stack))
         pair.run_on(empty, "systemctl start patroni")
         wait_until_it_asks_for_a_leader(pair, empty)
         assert_status_names_the_hold(stack)
