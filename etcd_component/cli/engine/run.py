@@ -20,6 +20,7 @@ from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.inventory import stack_file
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
+from etcd_component.status.output.open_restores import describe_open_restores
 
 _SHARED: Final = frozenset(
     {"message", "parallel", "r", "refresh", "replace"}
@@ -208,14 +209,6 @@ def _run_with_report(
     if exited.status and exited.was_interrupted:
         terminal.say("", "It was interrupted. To finish it, run the same command again.")
         if command == "up":
-            _warn_of_open_restores(stack)
+            for line in describe_open_restores(lost_connections.read_record(stack)):
+                terminal.say(line)
     return exited.status
-
-
-def _warn_of_open_restores(stack: str) -> None:
-    for name, record in lost_connections.read_record(stack).clusters.items():
-        if record.restoring:
-            terminal.say(
-                f"Restore {record.restoring} of cluster {name} has begun. Once it has stopped the"
-                " members, etcd is down until it is finished."
-            )
