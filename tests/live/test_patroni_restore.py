@@ -92,7 +92,10 @@ def test_a_former_primary_that_lags_is_not_promoted_and_the_pause_stays(
         pair.patronictl("resume", "--wait")
 
     assert {*rows.values()} == {leader}
-    assert f"PostgreSQL cluster main has the primary {leader}, as before." in restored
+    outcome = " ".join(restored.split()).rpartition("PostgreSQL cluster ")[2]
+    assert outcome.startswith(f"main has the primary {leader}, as before, but is paused")
+    assert "`patronictl resume --wait`" in outcome
+    assert "warning:" not in outcome
     assert "Patroni's keys in /pg/main/ and any other scope do NOT GO BACK IN TIME" in previewed
     first = client.json("get", "/pg/main/config")["kvs"][0]["mod_revision"] - 1
     assert client("get", "/pg/main/config", "--print-value-only", f"--rev={first}") == config
