@@ -46,7 +46,7 @@ NO_LEADER = FindingType(
 LEADER_SILENT = FindingType(
     "scope-leader-silent",
     Section.POSTGRES,
-    "The leader has missed its renewal, and another member has not.",
+    "The leader's Patroni is stopped, or has missed its renewal while another member has not.",
     traits=Trait.OUTAGE,
     urgency=Urgency.OUTAGE,
 )
@@ -219,6 +219,8 @@ def _find_outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | 
         return NO_LEADER, "it has no leader" + ("" if scope.system_id else " and no database yet")
     if leader is None or scope.is_silent(leader):
         return LEADER_SILENT, f"its leader {scope.leader} is silent"
+    if ScopeServers(scope, view).is_stopped(leader):
+        return LEADER_SILENT, f"Patroni is stopped on its leader {leader.name}"
     if leader.is_running and (leader.is_primary or scope.is_standby):
         return None
     state = "not the primary" if leader.is_running else f"not running ({leader.state or 'unknown'})"

@@ -95,6 +95,12 @@ class ScopeServers:
         found = self.patronis.get(member.name)
         return found[1].is_running if found else not self.are_inspected
 
+    def is_stopped(self, member: Server) -> bool:
+        """Return whether a member's Patroni was seen not to run, so that its key is a leftover."""
+        programs = own_programs([report for _, report in self._reports])
+        own = [e for e in programs if e.prefix == self.scope.prefix and e.name == member.name]
+        return bool(own) and not any(each.is_running for each in own)
+
     def may_have_leftover_key(self, member: Server) -> bool:
         """Return whether a member's key may be from before the last start of its Patroni."""
         _, program = self.patronis.get(member.name, ("", ClientProgram()))

@@ -342,7 +342,7 @@ def test_a_former_primary_does_not_delay_the_resume_of_its_successor(status):
     assert fix(status(members, PAUSE | {"leader": "db-2"} | history("db-2"))) == [(2, RESUME)]
 
 
-@pytest.mark.parametrize("doubt", [{"uptime": 29}, {"hosts": (DEAD, UP)}, {"hosts": (STOPPED, UP)}])
+@pytest.mark.parametrize("doubt", [{"uptime": 29}, {"hosts": (DEAD, UP)}])
 def test_a_leaders_key_that_may_be_a_leftover_must_last_a_ttl_before_a_resume(status, doubt):
     assert "still does 30 s later" in words(status((PRIMARY, replica()), PAUSE | LEADS, **doubt))
 
@@ -429,3 +429,17 @@ def test_a_command_has_the_variables_from_which_patroni_takes_its_scope(status):
 
     (step,) = status((DEMOTED, DOWN), PAUSE, etcd=with_namespace).postgres.fix
     assert step.line.startswith(f"env PATRONI_NAMESPACE=/pg patronictl -c {FILE} restart")
+
+
+@pytest.mark.parametrize("keys", [LEADS, LEADS | PAUSE])
+def test_the_key_of_a_leader_whose_patroni_is_stopped_is_a_leftover(status, keys):
+    report = status((PRIMARY, replica()), keys, (STOPPED, UP))
+    assert report.postgres.has_problems
+    assert not report.postgres.rows[0].has_primary
+    assert "Patroni is stopped on its leader db-1" in words(report)
+    assert RESUME not in words(report)
+
+
+@pytest.mark.parametrize("hosts", [(UP, STOPPED), (DEAD, UP), ()])
+def test_a_leader_that_was_not_seen_to_be_stopped_counts(status, hosts):
+    assert status((PRIMARY, replica()), LEADS, hosts).postgres.rows[0].has_primary
