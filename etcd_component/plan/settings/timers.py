@@ -16,10 +16,12 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> TimersPlan:
     if "targets" in former:
         former = desired_state.without_access_keys(former)  # Earlier releases recorded them.
     had_directory = any(each["kind"] == "directory" for each in former.get("targets", {}).values())
+    counts = {name: value for name, value in after["backup"].items() if name.startswith("keep_")}
     return TimersPlan(
         backup=_change(former, after["backup"], _new_access_keys(previous, cluster)),
         defrag=_change(before.get("defrag") or {}, after.get("defrag") or {}),
         ends_encryption=bool(former.get("recipients") and backup and not backup.encrypted_for),
+        keeps_fewer=any(count < former.get(name, 0) for name, count in counts.items()),
         unavailable_backups=_departing_voters(previous, cluster) if had_directory else (),
     )
 

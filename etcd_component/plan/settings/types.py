@@ -96,6 +96,8 @@ class TimersPlan:
     backup: TimerChange
     defrag: TimerChange
     ends_encryption: bool
+    keeps_fewer: bool
+    """Whether a count of the retention is lowered, so that the next backup prunes older ones."""
     unavailable_backups: tuple[str, ...]
     """The voters that are lost or removed, so the backups on their disks are unavailable."""
 

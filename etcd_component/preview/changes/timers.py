@@ -35,6 +35,8 @@ def _backups(plan: ClusterPlan) -> Iterator[str]:
         yield f"backups get other settings ({join_words(change.settings)})"
     if plan.timers.ends_encryption:
         yield "new backups are no longer encrypted"
+    if plan.timers.keeps_fewer:
+        yield "fewer are kept, so at the next backup OLDER BACKUPS ARE DELETED"
 
 
 def _defrag(plan: ClusterPlan) -> Iterator[str]:

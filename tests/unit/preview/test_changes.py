@@ -240,6 +240,10 @@ def test_changes_to_backups_are_reported() -> None:
     )
     encrypted = after(backup=dataclasses.replace(before, recipients=("age1a",)))
     assert summary(encrypted, cluster(1, backup=before)).endswith("are no longer encrypted.")
+    longer = after(backup=dataclasses.replace(before, keep_weekly=52))
+    assert summary(longer, cluster(1, backup=before)).endswith("OLDER BACKUPS ARE DELETED.")
+    more = cluster(1, backup=dataclasses.replace(before, keep_daily=30))
+    assert "DELETED" not in summary(left_behind, more)
 
 
 # --- settings
