@@ -14,6 +14,7 @@ from dev.bench.table import spread, table
 from etcd_component import inventory
 from etcd_component.inventory.reading import limits
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.text import yaml_nodes
 
 Files = Mapping[str, str]
 """Texts by path; the inventory is `FILE`."""
@@ -72,7 +73,7 @@ SHAPES: Mapping[str, Callable[[int], Files]] = {
 
 TOO_LARGE: Mapping[str, Callable[[], Files]] = {
     "bytes": lambda: {FILE: "#" * (limits.MAX_BYTES + 1)},
-    "values": lambda: {FILE: _lines(limits.MAX_VALUES // 2, "g#:")},
+    "values": lambda: {FILE: _lines(yaml_nodes.MAX_VALUES // 2, "g#:")},
     "aliases": lambda: {FILE: "a1: &a1 [x]\n" + _lines(30, "a+: &a+ [*a#, *a#]")},
     "nesting": lambda: {FILE: "a: " + "[" * 100_000},
     "nesting by aliases": lambda: {FILE: "a1: &a1 [x]\n" + _lines(50, "a+: &a+ [*a#]")},

@@ -8,6 +8,7 @@ from etcd_component.inventory.building import access
 from etcd_component.inventory.reading import limits
 from etcd_component.plan.access import size_limit
 from etcd_component.shared.values.sizes import MIB
+from etcd_component.text import yaml_nodes
 
 _COUNTS: Final = {
     "groups": limits.MAX_GROUPS,
@@ -20,9 +21,9 @@ _COUNTS: Final = {
     " more": access.MAX_ENTRIES,
     "permissions of all roles, plus roles of all users": access.MAX_GRANTS,
     "keys and values, without other programs' variables; every"
-    f" {limits.TEXT_PER_VALUE} characters of a text count as one more": limits.MAX_VALUES,
-    "all keys and values, with YAML aliases expanded": limits.MAX_EXPANDED,
-    "depth of nested mappings and lists": limits.MAX_DEPTH,
+    f" {yaml_nodes.TEXT_PER_VALUE} characters of a text count as one more": yaml_nodes.MAX_VALUES,
+    "all keys and values, with YAML aliases expanded": yaml_nodes.MAX_EXPANDED,
+    "depth of nested mappings and lists": yaml_nodes.MAX_DEPTH,
     "files and directories of one group or host in `group_vars` and `host_vars`": limits.MAX_FILES,
 }
 _SIZES: Final = {

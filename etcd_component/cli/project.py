@@ -19,11 +19,8 @@ def file() -> Path | None:
 
 
 def settings() -> dict[str, Any]:
-    """Return the project file's content; empty if it is missing or invalid.
-
-    Pulumi reports an invalid file itself.
-    """
-    return files.project_settings()
+    """Return the project file's content; empty outside a project. Raises InvalidInventory."""
+    return paths.project_settings()
 
 
 def stacks() -> list[str]:

@@ -29,7 +29,6 @@ from etcd_component.inventory.checks import (
 from etcd_component.inventory.reading import playbook_folders, vars_folders
 from etcd_component.inventory.reading.groups import Group, read_groups
 from etcd_component.inventory.reading.inventory_file import read_file
-from etcd_component.inventory.reading.limits import Budget
 from etcd_component.inventory.stack_config import (
     BuildContext,
     GetSetting,
@@ -42,6 +41,7 @@ from etcd_component.model.login import KnownMachine
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
+from etcd_component.text.yaml_nodes import Budget
 
 __all__ = ["Configuration", "load", "read_file"]
 

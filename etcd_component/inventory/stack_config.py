@@ -34,6 +34,7 @@ from etcd_component.ssh.workstation import paths
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 from etcd_component.text.input_text import UndecodableError, decode
 from etcd_component.text.suggestions import hint
+from etcd_component.text.yaml_nodes import Foreign
 
 NAMESPACE: Final = "etcd"
 """The project's name, and the namespace of its configuration keys."""
@@ -460,7 +461,7 @@ def parse_settings(
     settings: dict[str, Any] = {"sshBootTimeout": boot_seconds}
     for key, (setting, base) in located.items():
         with diagnostics.at(setting.location):
-            if isinstance(setting.value, values.Foreign | Mapping):
+            if isinstance(setting.value, Foreign | Mapping):
                 values.require_plain(setting.value)
             value = KEYS[key](setting.value)
             settings[key] = _resolve(value, base, home) if key.endswith("File") else value

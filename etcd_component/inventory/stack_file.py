@@ -3,12 +3,13 @@
 Pulumi's YAML parser turns `010` into 8, `1e3` into 1000, `3.10` into 3.1 and `2024-01-02` into
 `2024-01-02 00:00:00 +0000 UTC`, in keys too, and passes only the result to the program. In an
 inventory file these values stay text. The stack's file is read again so that both kinds of file
-behave alike.
+behave alike. Every function here raises InvalidInventory for a file that cannot be parsed, because
+Pulumi's values would otherwise apply.
 """
 
+import os
 import re
 from collections.abc import Hashable, Iterator, Mapping
-from functools import lru_cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -16,8 +17,7 @@ import yaml
 
 from etcd_component.advice.text import Text
 from etcd_component.command_lines.stack_name import StackName
-from etcd_component.debug_log.errors import expecting, ignoring, log_ignored
-from etcd_component.inventory.reading import yaml_files, yaml_nodes
+from etcd_component.debug_log.errors import expecting
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import (
     KEYS,
@@ -26,8 +26,8 @@ from etcd_component.inventory.stack_config import (
     SECRET_SETTINGS,
     GetSetting,
 )
-from etcd_component.inventory.values import Foreign
-from etcd_component.text.input_text import UndecodableError, decode
+from etcd_component.ssh.workstation import paths
+from etcd_component.text import yaml_nodes
 
 _TEXTS: Final = SECRET_SETTINGS | {"sshUser"}
 """The settings that are always text, so that even `+5` and `True` must stay as written.
@@ -55,19 +55,6 @@ def as_written(get: GetSetting, stack: str, project: Path, file: Path | None = N
     return get_as_written
 
 
-def require_valid_yaml(file: Path) -> None:
-    """Raise InvalidInventory for a syntax that Pulumi accepts and our parser does not.
-
-    An update would otherwise use Pulumi's values, such as 342391 for the password `01234567`.
-    """
-    with ignoring(OSError, UndecodableError, yaml_nodes.Unreadable):
-        text = _read(file)
-        try:
-            _compose(text)
-        except yaml.YAMLError as error:
-            raise yaml_files.syntax_error(file, text, error) from None
-
-
 def warnings(stack: str, project: Path, file: Path | None = None) -> list[str]:
     """Return warnings about misplaced keys, secrets without a value, and ambiguous scalars.
 
@@ -77,7 +64,7 @@ def warnings(stack: str, project: Path, file: Path | None = None) -> list[str]:
     file = file or default_file(stack, project)
     found = [
         f"{file.name}: {key} is ignored, because it is not below `config:`. Indent it"
-        for key in _document(file)
+        for key in yaml_nodes.read_pulumi_file(file)
         if key.removeprefix(f"{NAMESPACE}:") in KEYS
     ]
     for key, node in _setting_nodes(file).items():
@@ -134,66 +121,32 @@ def settings(stack: str, project: Path, file: Path | None = None) -> Mapping[str
     Secrets stay encrypted. The result is empty if the file is unreadable, which Pulumi reports.
     """
     nodes = _setting_nodes(file or default_file(stack, project))
-    try:
-        return {key: yaml_nodes.value_of(node, []) for key, node in nodes.items()}
-    except yaml_nodes.Unreadable:
-        log_ignored()
-        return {}
+    return {key: yaml_nodes.value_of(node, []) for key, node in nodes.items()}
 
 
 def top_level_keys(stack: str, project: Path, file: Path | None = None) -> Mapping[str, str]:
     """Return the stack file's top-level keys, with each scalar's text; empty if unreadable."""
-    nodes = _document(file or default_file(stack, project))
+    nodes = yaml_nodes.read_pulumi_file(file or default_file(stack, project))
     return {key: n.value if isinstance(n, yaml.ScalarNode) else "" for key, n in nodes.items()}
 
 
 def _setting_nodes(file: Path) -> Mapping[str, yaml.Node]:
     """Return the YAML nodes of the project's settings, by key without its namespace."""
-    config = _document(file).get("config")
+    config = yaml_nodes.read_pulumi_file(file).get("config")
     return {key.removeprefix(f"{NAMESPACE}:"): node for key, node in _children(config).items()}
 
 
 def default_file(stack: str, directory: Path) -> Path:
     """Return the stack's file: beside the nearest project file, or in its `stackConfigDir`."""
-    candidates = (
-        folder / f"Pulumi.{suffix}"
-        for folder in (directory, *directory.parents)
-        for suffix in ("json", "yaml", "yml")
-    )
-    project = next(filter(Path.is_file, candidates), directory / "Pulumi.yaml")
-    declared = _document(project).get("stackConfigDir")
-    folder = str(declared.value) if declared else ""
-    return project.parent / folder / f"Pulumi.{StackName.parse(stack).name}{project.suffix}"
-
-
-def _read(file: Path) -> str:
-    # Skip a pipe: Pulumi has already drained it, and opening it may block.
-    return decode(file.read_bytes()) if file.is_file() else ""
-
-
-@lru_cache(maxsize=2)
-def _compose(text: str) -> yaml.Node | None:
-    """Parse the project's or the stack's file once, although a run reads each several times."""
-    return yaml_nodes.compose(text)
-
-
-def _document(file: Path) -> Mapping[str, yaml.Node]:
-    try:
-        return _children(_compose(_read(file)))
-    except (OSError, UndecodableError, yaml.YAMLError, yaml_nodes.Unreadable):
-        log_ignored()
-        return {}
+    directory = paths.as_in_shell(directory)
+    project = paths.project_file(directory) or directory / "Pulumi.yaml"
+    folder = project.parent / str(paths.project_settings(directory).get("stackConfigDir") or "")
+    return Path(os.path.normpath(folder), f"Pulumi.{StackName.parse(stack).name}{project.suffix}")
 
 
 def _children(node: yaml.Node | None) -> dict[str, yaml.Node]:
     """Return the child nodes of a mapping by key; empty for other nodes."""
-    if not isinstance(node, yaml.MappingNode):
-        return {}
-    try:
-        return yaml_nodes.entries(node)
-    except yaml_nodes.Unreadable:
-        log_ignored()
-        return {}
+    return yaml_nodes.entries(node) if isinstance(node, yaml.MappingNode) else {}
 
 
 def _restore_written_value(value: Any, node: yaml.Node, *, is_text: bool = False) -> Any:
@@ -219,10 +172,10 @@ def _restore_written_value(value: Any, node: yaml.Node, *, is_text: bool = False
             return value
         return [_restore_written_value(*pair) for pair in zip(value, node.value, strict=True)]
     is_tagged = isinstance(node, yaml.ScalarNode) and node.tag.startswith("!")
-    if is_tagged and node.tag != "!unsafe" and (value or "") == node.value:
-        # YAML reads `!abc def` as the tag `!abc` and the value `def`, and Pulumi drops the tag.
-        # That would truncate a password, so return a value that validation refuses.
-        return Foreign(node.tag)
+    if is_tagged and (value or "") == node.value:
+        # Pulumi drops tags. YAML reads `!abc def` as the tag `!abc` and the value `def`, so a
+        # password would be truncated. Keep the tag: validation refuses it unless it is `!unsafe`.
+        return yaml_nodes.value_of(node, [])
     # Use the file's text only if it matches Pulumi's value. A different value comes from elsewhere,
     # such as `pulumi up -c`.
     if _is_ambiguous(node, is_text=is_text) and _read_like_pulumi(str(value)) == _read_like_pulumi(

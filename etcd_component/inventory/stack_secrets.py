@@ -21,6 +21,7 @@ from etcd_component.inventory.values.age_keys import is_declined
 from etcd_component.model.errors import Diagnostics, InvalidValue, redact_key
 from etcd_component.text.suggestions import hint
 from etcd_component.text.words import join_words
+from etcd_component.text.yaml_nodes import Verbatim
 
 _Path = tuple[str, ...]
 _Shape = Mapping[str, "_Shape | Declaration"]
@@ -250,7 +251,7 @@ class _Merger:
             raise InvalidValue("it is not a secret", fix)
         if isinstance(inner, Declaration):
             inner.type.read(secret if isinstance(secret, str) else values.require_plain(secret))
-            return values.Verbatim(secret) if isinstance(secret, str) else secret
+            return Verbatim(secret) if isinstance(secret, str) else secret
         entry = written.get(key)
         if inner is _SHAPE["etcd_backup"] and entry is not None:
             entry = _backup_fields(entry)

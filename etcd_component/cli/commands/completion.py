@@ -10,7 +10,9 @@ from argcomplete.shell_integration import shellcode
 
 from etcd_component.cli import arguments, command_table, project
 from etcd_component.cli.terminal import verbatim
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.manual import topics
+from etcd_component.model.errors import ReportedError
 
 
 def run(shell: str) -> None:
@@ -37,4 +39,6 @@ def _complete_value(action: argparse.Action, **context: Any) -> Iterable[str]:
         "FILE": FilesCompleter(),
         "DIR": DirectoriesCompleter(),
     }
-    return completers[action.metavar](**context) if action.metavar in completers else ()
+    with ignoring(ReportedError):  # The command itself reports an invalid project file.
+        return completers[action.metavar](**context) if action.metavar in completers else ()
+    return ()

@@ -13,9 +13,10 @@ from typing import Any, Final
 from etcd_component.inventory.arguments.table import LOGIN, TARGET
 from etcd_component.inventory.arguments.tree import UNKNOWN
 from etcd_component.inventory.checks.trusted_cas import PLACEHOLDER_DOMAIN
-from etcd_component.inventory.values import Verbatim, age_keys
+from etcd_component.inventory.values import age_keys
 from etcd_component.model import AgeKey, Login, Settings, resource_names
 from etcd_component.state.records.stack import StackRecord
+from etcd_component.text.yaml_nodes import Verbatim
 
 PLACEHOLDER: Final = "not-known-before-the-update"
 _IDENTITY: Final = "AGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQ8H00W3"

@@ -18,9 +18,10 @@ from etcd_component.inventory.arguments.table import (
     Shape,
 )
 from etcd_component.inventory.schema.value_types import CERTIFICATE_NAMES
-from etcd_component.inventory.values import Verbatim, as_list, kind, leaves
+from etcd_component.inventory.values import as_list, kind, leaves
 from etcd_component.model.errors import Diagnostics, redact_key
 from etcd_component.text.suggestions import closest
+from etcd_component.text.yaml_nodes import Verbatim
 
 
 class UnknownArgument(enum.Enum):

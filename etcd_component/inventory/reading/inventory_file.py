@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from etcd_component.inventory.reading import variables, yaml_files
-from etcd_component.inventory.reading.limits import Budget
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.text.yaml_nodes import Budget, file_error
 
 _SECTION: Final = re.compile(r"\[[^][,]+\]\s*([#;].*)?")
 _HOST_WITH_VARIABLES: Final = re.compile(r"\S*[^\s:]\s+\w+=.*")
@@ -65,9 +65,7 @@ def _wrong_format_error(path: Path, content: str) -> InvalidInventory | None:
         what = "an INI inventory"
     else:
         return None
-    return yaml_files.file_error(
-        path, f"it is {what}, not a YAML inventory", _conversion_advice(path)
-    )
+    return file_error(path, f"it is {what}, not a YAML inventory", _conversion_advice(path))
 
 
 def _is_ini(lines: Sequence[str]) -> bool:
@@ -78,16 +76,14 @@ def _wrong_content_error(path: Path, tree: Mapping[str, Any]) -> InvalidInventor
     """Return an error if the mapping is a known kind of file other than an inventory."""
     meta, config = tree.get("_meta"), tree.get("config")
     if isinstance(tree.get("plugin"), str):
-        return yaml_files.file_error(
-            path, "it configures a plugin of Ansible", _conversion_advice(path)
-        )
+        return file_error(path, "it configures a plugin of Ansible", _conversion_advice(path))
     if isinstance(meta, Mapping) and "hostvars" in meta:
         problem = (
             "it is the JSON of `ansible-inventory --list`, which is not an inventory, and may have"
             " the secrets of vaults in plain text"
         )
-        return yaml_files.file_error(path, problem, _conversion_advice("ORIGINAL", "the original"))
+        return file_error(path, problem, _conversion_advice("ORIGINAL", "the original"))
     if isinstance(config, Mapping) and any(key.startswith("etcd:") for key in config):
         fix = "use a file with only the groups that are below etcd:inventory"
-        return yaml_files.file_error(path, "it is the file of a stack, not an inventory", fix)
+        return file_error(path, "it is the file of a stack, not an inventory", fix)
     return None

@@ -1,29 +1,18 @@
 """How large an inventory may be. Below these limits the cost of a load is linear.
 
 Each limit is checked by counting, before the work that it bounds. `docs/reference/inventory.md`
-lists the limits.
+lists the limits, and `text/yaml_nodes.py` has those of YAML.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Any, Final
 
 from etcd_component.inventory.reading import host_ranges
 from etcd_component.model.errors import ConfigurationError
+from etcd_component.text.yaml_nodes import MAX_DEPTH, SPLIT, TOO_DEEP
 
 MAX_BYTES: Final = 64 * 1024**2
 """The maximum size of one file."""
-MAX_VALUES: Final = 250_000
-"""The maximum number of keys and values as written, without the variables of other programs."""
-MAX_EXPANDED: Final = 1_000_000
-"""The maximum number of all keys and values after YAML aliases are expanded."""
-TEXT_PER_VALUE: Final = 100
-"""A string counts as one more value for each run of this many characters."""
-MAX_DEPTH: Final = 40
-"""The maximum nesting of mappings and lists.
-
-An ordinary inventory has six levels, and far deeper nesting would exhaust Python's stack.
-"""
 MAX_NAME: Final = 255
 """The maximum length of a group's or host's name.
 
@@ -39,22 +28,6 @@ MAX_FILES: Final = 20_000
 """The maximum number of files and directories for one name in `group_vars` or `host_vars`."""
 MAX_FOLDER_BYTES: Final = 64 * 1024**2
 """The maximum total size of the parsed files in `group_vars` and `host_vars`."""
-
-SPLIT: Final = "split the inventory among several stacks"
-TOO_DEEP: Final = f"mappings and lists are nested deeper than the limit of {MAX_DEPTH} levels"
-
-
-@dataclass(slots=True)
-class Budget:
-    """How many more keys and values the inventory and its variable files may have together."""
-
-    values: int = MAX_VALUES
-    expanded: int = MAX_EXPANDED
-
-    @property
-    def is_exceeded(self) -> bool:
-        """Whether a file has been refused for exceeding one of these limits."""
-        return min(self.values, self.expanded) < 0
 
 
 def find_violation(tree: Mapping[Any, Any]) -> tuple[str, str] | None:

@@ -21,10 +21,11 @@ from etcd_component.inventory.schema.parameters import (
     RENAMED,
     RETIRED,
 )
-from etcd_component.inventory.values import Located, Uncut
+from etcd_component.inventory.values import Located
 from etcd_component.model import Kind
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, redact_key
 from etcd_component.text.words import join_words
+from etcd_component.text.yaml_nodes import Uncut
 
 Vars = Mapping[str, Located]
 """Variables by name, with their locations."""

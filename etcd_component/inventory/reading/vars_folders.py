@@ -16,8 +16,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from etcd_component.debug_log.errors import ignoring, log_ignored
-from etcd_component.inventory.reading import limits, variables, yaml_files
-from etcd_component.inventory.reading.limits import MAX_DEPTH, MAX_FILES, MAX_FOLDER_BYTES, Budget
+from etcd_component.inventory.reading import variables, yaml_files
+from etcd_component.inventory.reading.limits import MAX_FILES, MAX_FOLDER_BYTES
 from etcd_component.inventory.schema import former_variables, parameters
 from etcd_component.inventory.values import Located
 from etcd_component.model.errors import (
@@ -27,13 +27,14 @@ from etcd_component.model.errors import (
     InvalidValue,
 )
 from etcd_component.text.suggestions import hint
+from etcd_component.text.yaml_nodes import MAX_DEPTH, SPLIT, Budget, file_error
 
 GROUPS: Final = "group_vars"
 HOSTS: Final = "host_vars"
 _EXTENSIONS: Final = ("", ".yml", ".yaml", ".json")
 _OURS: Final = re.compile(r"etcd|ectd|etdc|ansible_|^ssh[a-z]+:", re.MULTILINE)
 _FIRST_LINE: Final = re.compile(r"^( *)([^\s#%-])", re.MULTILINE)
-_PARAMETER: Final = re.compile(r"\betcd_\w+")
+_NAME: Final = re.compile(r"\b(?:etcd|ansible)_\w+")
 _KEY: Final = re.compile(r"""((?:etcd|ansible)_\w{1,40})["']? ?[:=]""")
 
 
@@ -113,7 +114,7 @@ class VarsFolders:
 
     def _limit_error(self, limit: str) -> InvalidInventory:
         problem = f"{GROUPS} and {HOSTS} exceed the limit of {limit}"
-        return yaml_files.file_error(self._directory, problem, limits.SPLIT)
+        return file_error(self._directory, problem, SPLIT)
 
     def files_of(self, folder: str, name: str) -> list[str]:
         """Return the files that Ansible reads for a group or host, in its order."""
@@ -181,11 +182,10 @@ class VarsFolders:
         try:
             body = self._parse(path, content)
         except InvalidInventory as invalid:
-            names = _PARAMETER.findall(letters)
+            names = _NAME.findall(letters)
             if self._budget.is_exceeded or not variables.NAMES.isdisjoint(names):
                 raise
-            # The invalid file names no `etcd_*` parameter, so it is probably for other programs.
-            # Skip it with a warning.
+            # The invalid file names no parameter or login variable, so it is for other programs.
             unread.append(f"{invalid.errors[0]}. The file is not read")
             return {}
         vars_ = self._variables.read(f"{path}: ", body)

@@ -4,15 +4,13 @@ import re
 from pathlib import Path
 from typing import Any
 
-import yaml
-
 from etcd_component.advice.text import Text
-from etcd_component.inventory.reading import yaml_nodes
-from etcd_component.inventory.reading.limits import MAX_BYTES, SPLIT, Budget
+from etcd_component.inventory.reading.limits import MAX_BYTES
 from etcd_component.inventory.values import kind
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.shared.values import pasted_text
-from etcd_component.text import input_text
+from etcd_component.text import input_text, yaml_nodes
+from etcd_component.text.yaml_nodes import SPLIT, Budget, file_error
 
 
 def read_text(path: Path, errors: str = "strict") -> str:
@@ -66,9 +64,8 @@ def parse_mapping(
         node = yaml_nodes.compose(content, budget, is_foreign)
         value = None if node is None else yaml_nodes.value_of(node, repeated)
     except yaml_nodes.Unreadable as error:
-        raise file_error(path, error.problem, error.fix, error.line) from None
-    except yaml.YAMLError as error:
-        raise _damage_error(path, content) or syntax_error(path, content, error) from None
+        damage = isinstance(error, yaml_nodes.BadSyntax) and _damage_error(path, content)
+        raise damage or file_error(path, error.problem, error.fix, error.line) from None
     if not isinstance(value, dict | None):
         problem = f"it is {kind(value)}, not a YAML mapping"
         raise _damage_error(path, content) or file_error(path, problem, f"write {example}")
@@ -93,32 +90,3 @@ def _damage_error(path: Path, content: str) -> InvalidInventory | None:
     """Return an error for a merge conflict or a paste mistake, which the parser would not name."""
     slip = pasted_text.find_in_yaml(content)
     return file_error(path, f"it has {slip.what}", slip.correction, slip.line) if slip else None
-
-
-def syntax_error(path: Path, content: str, error: yaml.YAMLError) -> InvalidInventory:
-    """Return the parser's error with its line and a fix."""
-    position = getattr(error, "position", None)
-    if position is not None:
-        line = content.count("\n", 0, position) + 1
-        problem = f"the character {content[position]!r} is not allowed in YAML"
-        return file_error(path, problem, "delete it", line)
-    mark = getattr(error, "problem_mark", None)
-    problem = getattr(error, "problem", None) or "it cannot be parsed"
-    fix = "correct the line"
-    if mark and "\t" in content[mark.index - mark.column : mark.index + 1]:
-        fix = "write spaces instead of tabs"
-    elif "but found '<block " in problem:
-        problem, fix = "the line is not indented like those before it", "align it with its siblings"
-    elif "but got '?'" in problem:
-        fix = "inside brackets or braces, put a text with `?` in quotes"
-    elif "tag handle" in problem:
-        problem, fix = "it has an unknown tag", "put a text that begins with ! in quotes"
-    elif "mapping values are not allowed" in problem:
-        fix = "check the indentation and the colon of the line before, or quote a text with `: `"
-    return file_error(path, f"it is not valid YAML: {problem}", fix, mark and mark.line + 1)
-
-
-def file_error(path: Path, problem: str, fix: str, line: int | None = None) -> InvalidInventory:
-    """Return an error about a file, or about one of its lines."""
-    location = str(path) if line is None else f"{path}, line {line}"
-    return InvalidInventory([ConfigurationError(location, problem, fix)])

@@ -16,6 +16,7 @@ from etcd_component.remote_agent.command_line import command_line
 from etcd_component.text.input_text import trim
 from etcd_component.text.suggestions import hint
 from etcd_component.text.words import OMIT
+from etcd_component.text.yaml_nodes import Foreign, Verbatim
 
 Reader = Callable[[Any], Any]
 """Converts a YAML value to a model value. Raises InvalidValue."""
@@ -52,25 +53,6 @@ Linux passes at most 128 KiB to the login shell, and the command's other options
 """
 MAX_TEXT_BYTES: Final = 4096
 """The size limit of a path or a name on a node."""
-
-
-@dataclasses.dataclass(frozen=True, slots=True)
-class Foreign:
-    """A YAML value with the tag of another program, such as `!vault`."""
-
-    tag: str = dataclasses.field(repr=False)
-
-
-class Verbatim(str):
-    """Text in which `{{ }}` is not a Jinja expression, such as a generated password."""
-
-
-class Uncut(dict[str, Any]):
-    """Variables from a file in which no comma has cut a value short.
-
-    In YAML's `{a: x,y}`, the comma ends the value and makes `y` a key. The parser returns this
-    class if it has ruled that mistake out, so that no warning about it is given.
-    """
 
 
 def format_value(value: Any) -> str:
@@ -134,10 +116,17 @@ def require_plain(value: Any) -> Any:
     if isinstance(value, list | tuple):
         for item in filter(None, value):
             require_plain(item)
-    if isinstance(value, str) and ("}}" in value.partition("{{")[2] or _STATEMENT.search(value)):
+    if looks_like_jinja(value):
         problem = "only Ansible can evaluate a Jinja expression"
         raise InvalidValue(problem, "write the value itself")
     return value
+
+
+def looks_like_jinja(value: Any) -> bool:
+    """Return whether a value is text that Ansible would evaluate."""
+    if not isinstance(value, str) or isinstance(value, Verbatim):
+        return False
+    return bool("}}" in value.partition("{{")[2] or _STATEMENT.search(value))
 
 
 def _is_for_pulumi(key: Any, value: Any) -> bool:

@@ -104,7 +104,8 @@ class NodeArgs:
     member's address and name, the cluster's name, localhost, 127.0.0.1 and ::1. A host's list
     replaces the cluster's."""
     ssh_host: Input[str] | None = None
-    """Address for SSH, if it is not the member's. Default: the machine's address."""
+    """Address for SSH, if it is not the member's. Machines that share one need different ports.
+    Default: the machine's address."""
     ssh_port: Input[int] | None = None
     """Port of SSH. Default: ssh.port."""
     ssh_user: Input[str] | None = None
@@ -565,7 +566,8 @@ class MonitorSettingsArgs:
     """The machine will never come back. Nothing connects to it again. After an update, delete the
     Monitor or set another host. Default: False."""
     ssh_host: Input[str] | None = None
-    """Address for SSH, if it is not the member's. Default: the machine's address."""
+    """Address for SSH, if it is not the member's. Machines that share one need different ports.
+    Default: the machine's address."""
     ssh_port: Input[int] | None = None
     """Port of SSH. Default: ssh.port."""
     ssh_user: Input[str] | None = None

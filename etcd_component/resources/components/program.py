@@ -177,10 +177,9 @@ def _settings() -> tuple[GetSetting, list[str]]:
     """Return the stack's settings as its file spells them, and the warnings about that file."""
     if sdk.is_mocked():
         return stack_setting, []
-    file = _stack_file()
     with sdk.as_run_error():
-        stack_file.require_valid_yaml(file[-1])
-    get = stack_file.as_written(stack_setting, *file)
+        file = _stack_file()
+        get = stack_file.as_written(stack_setting, *file)
     return get, [
         *plaintext_warnings(stack_file.settings(*file)),
         *stack_file.warnings(*file),

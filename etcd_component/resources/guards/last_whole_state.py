@@ -27,7 +27,8 @@ def find_files(stack: str, invoked: Invocation, *, is_inline: bool) -> StackFile
     # An inline program lacks the variables of its workspace, so ask its engine for them.
     variables = invoked.variables(files.VARIABLES) if is_inline else os.environ
     directory = Path(os.path.realpath(invoked.directory))
-    found = files.locate(stack, directory, os.environ if variables is None else variables)
+    with sdk.as_run_error():
+        found = files.locate(stack, directory, os.environ if variables is None else variables)
     # If the variables are unknown, only the engine's lock shows that this is its backend.
     return found if found and found.state() and (variables is not None or found.locks()) else None
 

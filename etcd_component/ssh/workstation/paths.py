@@ -1,12 +1,12 @@
 """Configured paths: checks that never raise an error, and the base of relative paths."""
 
 import os
-import re
+from collections.abc import Mapping
 from pathlib import Path
-
-import yaml
+from typing import Any
 
 from etcd_component.debug_log.errors import ignoring
+from etcd_component.text import yaml_nodes
 
 
 def exists(path: Path) -> bool:
@@ -23,8 +23,26 @@ def project_file(start: Path | None = None) -> Path | None:
     """Return the project file that Pulumi finds from `start` or here; None outside a project."""
     start = start or Path.cwd()
     folders = start, *start.parents
-    files = (folder / f"Pulumi.{end}" for folder in folders for end in ("yaml", "yml", "json"))
+    files = (folder / f"Pulumi.{end}" for folder in folders for end in ("json", "yaml", "yml"))
     return next(filter(is_file, files), None)
+
+
+def project_settings(start: Path | None = None) -> dict[str, Any]:
+    """Return the content of `project_file`; empty without one. Raises InvalidInventory."""
+    nodes = yaml_nodes.read_pulumi_file(file) if (file := project_file(start)) else {}
+    return {key: yaml_nodes.value_of(node, []) for key, node in nodes.items()}
+
+
+def as_in_shell(directory: Path, environment: Mapping[str, str] = os.environ) -> Path:
+    """Return a working directory as Pulumi names it: by `$PWD`, if that leads there.
+
+    Pulumi removes a `..` from the text of a path, so a symbolic link in `$PWD` changes its meaning.
+    """
+    named = Path(environment.get("PWD", ""))
+    with ignoring(OSError):
+        if named.is_absolute() and named.samefile(directory):
+            return named
+    return directory
 
 
 def program_directory() -> Path:
@@ -34,12 +52,10 @@ def program_directory() -> Path:
     """
     if not (file := project_file()):
         return Path.cwd()
-    # Ignore an invalid project file, because Pulumi reports that itself.
-    with ignoring(OSError, yaml.YAMLError, TypeError, KeyError):
-        if re.search(rb'''(?m)^main\s*:|"main"''', content := file.read_bytes()):
-            main = file.parent / yaml.safe_load(content)["main"]
-            return Path(main if main.is_dir() else main.parent)
-    return file.parent
+    if not (declared := project_settings().get("main")):
+        return file.parent
+    main = file.parent / str(declared)
+    return main if os.path.isdir(main) else main.parent  # noqa: PTH112 - Path.is_dir may raise
 
 
 def make_portable(file: Path, project: Path, home: Path) -> Path:

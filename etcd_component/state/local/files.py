@@ -8,10 +8,8 @@ from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 from urllib.parse import parse_qs, unquote
-
-import yaml
 
 from etcd_component.command_lines.stack_name import NO_ORGANIZATION, StackName
 from etcd_component.debug_log.errors import ignoring, log_ignored
@@ -92,7 +90,7 @@ def locate(
     `start` and `environment` are the working directory and the variables of `pulumi`.
     """
     start = start or Path.cwd()
-    settings = project_settings(start)
+    settings = paths.project_settings(start)
     root = _root(backend_url(settings, environment), start)
     parts = StackName.parse(stack, str(settings.get("name", "")))
     if root is None or parts.organization or not parts.project:
@@ -121,16 +119,6 @@ def backend_url(settings: Mapping[str, object], environment: Mapping[str, str]) 
         declared.get("url") if isinstance(declared, dict) else ""
     )
     return str(url or read_login_backend(environment))
-
-
-def project_settings(start: Path | None = None) -> dict[str, Any]:
-    """Return the content of the project file above `start`; empty if it is missing or invalid."""
-    # The parser in Python would take 20 ms of each run for the declared settings.
-    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-    if file := paths.project_file(start):
-        with ignoring(OSError, yaml.YAMLError, TypeError, ValueError):  # Pulumi reports these.
-            return dict(yaml.load(file.read_bytes(), loader))  # noqa: S506 - a safe loader
-    return {}
 
 
 def _root(url: str, start: Path) -> Path | None:

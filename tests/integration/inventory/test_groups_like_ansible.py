@@ -18,10 +18,10 @@ import yaml
 from dev.bench.inventories import load
 from etcd_component.inventory.reading.group_graph import Graph
 from etcd_component.inventory.reading.groups import read_groups
-from etcd_component.inventory.reading.limits import Budget
 from etcd_component.inventory.reading.vars_folders import VarsFolders
 from etcd_component.inventory.schema import parameters
 from etcd_component.model.errors import Diagnostics, InvalidInventory
+from etcd_component.text.yaml_nodes import Budget
 
 Hosts = dict[str, dict[str, Any]]
 

@@ -35,6 +35,7 @@ ONLY_INVENTORIES = (
     "render/",
     "resources/components/args.py",
     "state/release_0_1.py",
+    "text/yaml_nodes.py",
 )
 """Their strings are about inventories or for both kinds of reader, or they are no messages."""
 FOR_ALL_READERS = {"settings, such as sshUser: admin"}

@@ -67,13 +67,12 @@ def test_a_stack_without_a_readable_configuration_is_no_error(
     [
         ("", "config: { etcd:sshUser: dba }", False),
         ("", "encryptionsalt: v1:salt", False),
-        ("", "config: [", True),
         ("", "config: { etcd:sshUser: dba }\nenvironment: [shared]", True),
         ("", f"config: {{ etcd:inventory: {{ a: {'<' * (MAX_BYTES // 7)} }} }}", True),
         ("", f"config: {{ a: &a {'x' * 1024}, b: [{'*a,' * 128}] }}", True),
         (f"config: {{ a: {'x' * MAX_BYTES} }}", "config: { etcd:sshUser: dba }", True),
     ],
-    ids=["small", "no settings", "invalid", "environment", "escapes", "aliases", "project"],
+    ids=["small", "no settings", "environment", "escapes", "aliases", "project"],
 )
 def test_pulumi_is_asked_only_if_the_files_leave_a_doubt(
     monkeypatch, tmp_path, project, stack, is_asked
@@ -85,3 +84,10 @@ def test_pulumi_is_asked_only_if_the_files_leave_a_doubt(
     monkeypatch.setattr(backend, "configuration", lambda name: asked.append(name) or {})
     assert main() == 0
     assert bool(asked) is is_asked
+
+
+def test_an_invalid_stack_file_is_refused_before_pulumi_runs(monkeypatch, tmp_path, capsys):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "Pulumi.prod.yaml").write_text("config: {}\n---\na: b")
+    assert main() == 1
+    assert "Pulumi.prod.yaml, line 2: " in capsys.readouterr().err

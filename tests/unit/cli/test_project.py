@@ -4,7 +4,12 @@ import json
 import pwd
 from types import SimpleNamespace
 
+import pytest
+
 from etcd_component.cli import project
+from etcd_component.cli.commands import completion
+from etcd_component.model.errors import InvalidInventory
+from etcd_component.ssh.workstation import paths
 
 
 def test_the_login_is_read_where_pulumi_keeps_it_even_if_home_differs(tmp_path, monkeypatch):
@@ -18,3 +23,18 @@ def test_the_login_is_read_where_pulumi_keeps_it_even_if_home_differs(tmp_path, 
     monkeypatch.delenv("PULUMI_BACKEND_URL", raising=False)
     monkeypatch.setattr(pwd, "getpwuid", lambda _: SimpleNamespace(pw_dir=tmp_path / "account"))
     assert project.backend_url() == "file:///account"
+
+
+@pytest.mark.parametrize("read", [project.backend_url, paths.program_directory])
+@pytest.mark.parametrize("rest", ["---\na: b", "a: " + "[" * 5000 + "]" * 5000])
+def test_a_project_file_that_cannot_be_parsed_is_refused(tmp_path, monkeypatch, read, rest):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "Pulumi.yaml").write_text(f"backend: {{url: 'file://~'}}\n{rest}")
+    with pytest.raises(InvalidInventory, match=r"Pulumi\.yaml, line 2: "):
+        read()
+
+
+def test_completion_offers_no_stack_if_the_project_file_is_invalid(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "Pulumi.yaml").write_text("name: [")
+    assert not completion._complete_value(SimpleNamespace(metavar="STACK"))

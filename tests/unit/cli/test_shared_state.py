@@ -67,7 +67,6 @@ def test_a_passphrase_does_not_replace_a_key_service(run, command, file, provide
         (KEY, KEY_SERVICE),
         (KEY + SALT, KEY_SERVICE),
         (KEY.replace("//new", "//new?profile=mine"), KEY_SERVICE),
-        (KEY + "config: [a syntax error, which Pulumi reports", KEY_SERVICE),
     ],
 )
 def test_the_provider_of_the_state_is_accepted(run, file, provider):

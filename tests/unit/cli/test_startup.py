@@ -15,11 +15,11 @@ from etcd_component import inventory
 from etcd_component.cli.commands import backups
 from etcd_component.debug_log import children
 from etcd_component.inventory import stack_file
-from etcd_component.inventory.reading import yaml_nodes
 from etcd_component.model import Client, Permission
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 from etcd_component.state.backend import StackQuery
+from etcd_component.text import yaml_nodes
 from tests.unit.cli.stacks import state_of
 from tests.unit.helpers.program.recording import cluster, recorded
 
@@ -178,7 +178,6 @@ def test_the_stack_file_is_parsed_again_only_after_an_edit(tmp_path, monkeypatch
     file = tmp_path / "Pulumi.prod.yaml"
     for user in ("first-dba", "second-dba"):
         file.write_text(text := f"config: {{ etcd:sshUser: {user} }}\n")
-        stack_file.require_valid_yaml(file)
         assert not stack_file.warnings("prod", tmp_path)
         assert stack_file.settings("prod", tmp_path) == {"sshUser": user}
         assert parsed.count(text) == 1

@@ -16,7 +16,7 @@ import pytest
 
 from dev.waiting import eventually
 from etcd_component.advice.message import ShownMessages
-from etcd_component.cli import arguments, main, project, terminal, verbose
+from etcd_component.cli import arguments, main, terminal, verbose
 from etcd_component.cli.command_table import COMMANDS
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.progress import Progress
@@ -35,6 +35,7 @@ from etcd_component.ssh.credentials import identities
 from etcd_component.ssh.settings import config
 from etcd_component.ssh.trust import host_keys
 from etcd_component.ssh.workstation import processes
+from etcd_component.state.local import files
 from tests.unit.helpers.source_code import PACKAGE
 
 SECRET = "hunter2hunter2"
@@ -107,15 +108,17 @@ def test_a_misplaced_flag_gets_a_hint(line, hint, capsys):
 
 
 def test_an_ignored_error_has_only_its_type_and_place(root_log):
-    Path("Pulumi.yaml").write_text(f"password: [{SECRET}")
-    assert project.settings() == {}
+    Path("credentials.json").write_text(f"password: [{SECRET}")
+    assert not files.read_login_backend({"PULUMI_HOME": "."})
     with ignoring(ValueError):
         int(SECRET)
     with pytest.raises(json.JSONDecodeError), ignoring(OSError):
         json.loads("")
-    # PyYAML's module depends on whether it has libyaml.
-    assert [re.sub(r":\d+|(?<=yaml)\.\w+", "", each) for each in root_log.messages] == [
-        "continuing after ParserError at etcd_component.state.local.files, raised at yaml",
+    assert [re.sub(r":\d+", "", each) for each in root_log.messages] == [
+        (
+            "continuing after JSONDecodeError at etcd_component.state.local.files,"
+            " raised at json.decoder"
+        ),
         f"continuing after ValueError at {__name__}",
     ]
 

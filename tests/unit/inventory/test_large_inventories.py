@@ -2,6 +2,8 @@
 
 import contextlib
 import sys
+import textwrap
+import time
 
 import pytest
 
@@ -9,6 +11,7 @@ from dev.bench.inventories import FILE, SHAPES, TOO_LARGE, load, write
 from etcd_component import inventory
 from etcd_component.inventory.reading import limits
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.text import yaml_nodes
 
 ONE = "etcd: {hosts: {a: {etcd_seq: 1}}}\n"
 
@@ -131,7 +134,7 @@ def test_files_of_variables_are_counted(tmp_path, monkeypatch):
 
 def test_files_of_other_hosts_and_groups_count_against_no_limit(tmp_path, monkeypatch):
     monkeypatch.setattr("etcd_component.inventory.reading.vars_folders.MAX_FOLDER_BYTES", 100)
-    monkeypatch.setattr(inventory, "Budget", lambda: limits.Budget(50, 50))
+    monkeypatch.setattr(inventory, "Budget", lambda: yaml_nodes.Budget(50, 50))
     large = "ansible_user: a\ndcs: etcd\nrules: [" + "x, " * 100 + "]"
     files = {
         FILE: ONE + "web: {hosts: {w: }}\nsite: {children: {etcd: }}",
@@ -146,10 +149,22 @@ def test_files_of_other_hosts_and_groups_count_against_no_limit(tmp_path, monkey
 def test_variables_of_other_programs_only_count_as_expanded_values(tmp_path):
     line = ", ".join(f"pg_{number}: [1, 2]" for number in range(50))
     text = f"{ONE}all: {{children: {{web: {{vars: {{{line}}}, hosts: {{w: {{{line}}}}}}}}}}}"
-    budget = limits.Budget()
+    budget = yaml_nodes.Budget()
     inventory.read_file(write(tmp_path, {FILE: text}), budget)
-    assert limits.MAX_VALUES - budget.values < 30
-    assert limits.MAX_EXPANDED - budget.expanded > 400
+    assert yaml_nodes.MAX_VALUES - budget.values < 30
+    assert yaml_nodes.MAX_EXPANDED - budget.expanded > 400
+
+
+def test_too_many_values_of_other_programs_are_refused_soon_and_not_for_one_alias(tmp_path):
+    line = "  - { name: user0 ,password: pw0 ,pgbouncer: true ,roles: [ reader ] }\n"
+    users = "pg_users:\n" + line * 105_000
+    text = f"{ONE}all:\n  vars:\n    pg_a: [&a 1, *a]\n{textwrap.indent(users, '    ')}"
+    start = time.process_time()
+    with pytest.raises(InvalidInventory, match="into files of their own in group_vars") as refused:
+        load(write(tmp_path, {FILE: text}))
+    assert time.process_time() - start < 10
+    assert "alias" not in str(refused.value).replace(str(tmp_path), "")
+    assert load(write(tmp_path, {FILE: ONE, "group_vars/all/pg.yml": users})).clusters
 
 
 def test_only_the_first_errors_are_printed(tmp_path):

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from etcd_component import inventory
+from etcd_component.cli.stack import Stack
 from etcd_component.inventory.stack_file import (
     as_written,
     empty_secret_warnings,
@@ -125,10 +126,8 @@ def test_ambiguous_numbers_in_lists_and_merged_mappings_stay_text(
     }
 
 
-@pytest.mark.parametrize(
-    "content", ["", "config:\n", "config: [1]\n", "a: [\n", "config: &a [*a]\n"]
-)
-def test_without_a_readable_stack_file_the_values_of_pulumi_are_used(
+@pytest.mark.parametrize("content", ["", "config:\n", "config: [1]\n"])
+def test_without_settings_in_the_stack_file_the_values_of_pulumi_are_used(
     tmp_path: Path, content: str
 ) -> None:
     (tmp_path / "Pulumi.prod.yaml").write_text(content)
@@ -187,6 +186,15 @@ def test_a_password_stays_as_written_with_a_warning(tmp_path, stack, written, en
         assert all("line 2: " in each and written not in each for each in messages)
 
 
+def test_a_stack_file_above_a_symbolic_link_is_found_as_by_pulumi(tmp_path, monkeypatch):
+    (project := tmp_path / "real/project").mkdir(parents=True)
+    (project / "Pulumi.yaml").write_text("stackConfigDir: ..")
+    (tmp_path / "Pulumi.prod.yaml").write_text("config: {etcd:sshUser: a}")
+    (tmp_path / "link").symlink_to(project)
+    monkeypatch.setenv("PWD", str(tmp_path / "link"))
+    assert settings("prod", project) == {"sshUser": "a"}
+
+
 def test_names_stay_as_written(tmp_path, stack):
     date = "2024-01-02 00:00:00 +0000 UTC"
     users = {"8": "a", "1000": "b", date: "c", "no": "d", "true": "e", "1.1": 8, "5": "g"}
@@ -243,14 +251,48 @@ def test_the_error_for_an_empty_stack_names_its_file(other_file, tmp_path, monke
     assert error.location == f"{other_file or 'stacks/Pulumi.prod.yaml'}: etcd:inventory"
 
 
-@pytest.mark.parametrize(
-    ("line", "fix"),
-    [("other:urls: [https://a/?b]", "in quotes"), ("other:text: a\tb", "spaces instead of tabs")],
-)
-def test_a_stack_file_that_only_pulumi_can_parse_is_refused(line, fix, tmp_path, monkeypatch):
-    file = tmp_path / "Pulumi.prod.yaml"
-    file.write_text(f"config:\n  etcd:etcd_root_password: 01234567\n  {line}\n")
+PASSWORD = "config:\n  etcd:etcd_root_password: 07654321\n"
+
+
+@pytest.fixture(params=["program", "command"])
+def read_password(request, tmp_path, monkeypatch):
+    """Returns root's password from a stack file's text. Pulumi has taken it for an octal number."""
+    file, passed = tmp_path / "Pulumi.prod.yaml", "2054353"
+    monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(program.sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(program, "_stack_file", lambda: ("prod", tmp_path, file))
-    with pytest.raises(program.pulumi.RunError, match=rf"prod\.yaml, line 3: .*{fix}"):
-        program._settings()
+    monkeypatch.setattr(program, "stack_setting", {"etcd_root_password": passed}.get)
+    monkeypatch.setattr(Stack, "values", {"etcd:etcd_root_password": passed})
+
+    def read(text):
+        file.write_text(text)
+        get = program._settings()[0] if request.param == "program" else Stack("prod")._get
+        return get("etcd_root_password")
+
+    return read
+
+
+@pytest.mark.parametrize(
+    ("rest", "fix", "corrected"),
+    [
+        ("---\nnote: former\n", "keep one document", ""),
+        ("  a:b: [&x 1, &x 2]\n", "unique name", "  a:b: [&x 1, &y 2]\n"),
+        ("  a:b: !!c d\n", "in quotes", "  a:b: '!!c d'\n"),
+        ("  a:b: {c:, d: 1}\n", "a space after the colon", "  a:b: {c: , d: 1}\n"),
+        (f"  a:b: {'[' * 50}{']' * 50}\n", "fewer levels", "  a:b: [https://a/?b, c\td]\n"),
+    ],
+)
+def test_a_stack_file_that_only_pulumi_reads_is_refused(read_password, rest, fix, corrected):
+    errors = (program.pulumi.RunError, InvalidInventory)
+    with pytest.raises(errors, match=rf"prod\.yaml, line 3: .*{fix}") as refused:
+        read_password(PASSWORD + rest)
+    assert "7654321" not in str(refused.value)
+    assert read_password(PASSWORD + corrected) == "07654321"
+
+
+def test_the_tag_unsafe_keeps_braces_in_a_stack_file(stack):
+    text = "{etcd: {hosts: {a: {etcd_seq: 1}}, vars: {etcd_root_password: TAG'r4{{Vn!8e}}Tq2w'}}}"
+    passed = {"inventory": yaml.safe_load(text.replace("TAG", ""))}
+    get = stack("etcd:inventory: " + text.replace("TAG", "!unsafe "), passed)
+    (cluster,) = inventory.load(get, {}, offline=True).clusters
+    assert cluster.settings.root_password == "r4{{Vn!8e}}Tq2w"

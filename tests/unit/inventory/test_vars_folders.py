@@ -70,7 +70,10 @@ def test_numbers_and_logins_can_be_in_host_vars(loaded, text):
         ({"group_vars/etcd.yml": VAULT}, "An etcd_safeguard in it protects nothing"),
         ({"group_vars/etcd.yml": "\n" + VAULT}, "encrypted with ansible-vault. An etcd_safeguard"),
         ({"group_vars/etcd.yml": "\0GITCRYPT\0\x01"}, "encrypted with git-crypt"),
-        ({"group_vars/all.yml": "ansible_user: a\nkey: !!binary YQ=="}, "The file is not read"),
+        (
+            {"group_vars/all.yml": "a: ansible_os_family\nb: !!binary YQ=="},
+            "The file is not read",
+        ),
         ({"group_vars/all.yml": "ansible_port: ''"}, "ansible_port is ignored"),
         ({"group_vars/all.yml": "ansible_sudo: false"}, "set ansible_become"),
         (
@@ -282,3 +285,38 @@ def test_hosts_without_numbers_get_advice_that_makes_one_cluster(loaded, text, a
     with pytest.raises(InvalidInventory, match=advice):
         loaded({}, text % "")
     assert loaded({}, text % (followed or "{etcd_seq: 1}"))[0].name == "etcd"
+
+
+LOGIN = "ansible_user: deploy\nansible_port: 2222\n"
+WITH_SERVER = """\
+etcd:
+  hosts: {10.10.10.10: {etcd_seq: 1}}
+  vars: {etcd_clients: {pg: {kind: patroni, prefix: /pg/main/, hosts: db}}}
+db: {hosts: {10.10.20.10: }}
+web: {hosts: {10.10.30.10: }}
+"""
+
+
+def test_a_login_beside_a_question_mark_in_braces_is_read(loaded):
+    text = LOGIN + "sources:\n  - { name: extras, url: https://example.com/mirrors?release=9 }\n"
+    cluster, warnings = loaded({"group_vars/all.yml": text})
+    login = cluster.instances[0].node.login
+    assert (login.user, login.port, warnings) == ("deploy", 2222, [])
+
+
+@pytest.mark.parametrize(
+    "path",
+    ["group_vars/all.yml", "host_vars/10.10.10.10", "group_vars/db/a", "host_vars/10.10.20.10"],
+)
+@pytest.mark.parametrize(
+    "text", [LOGIN + "a: b: c", LOGIN + "---\na: b", "a: 1\nb: 2\nansible_ssh_user deploy: ]"]
+)
+def test_an_invalid_file_with_the_login_of_a_member_or_server_is_refused(loaded, path, text):
+    with pytest.raises(InvalidInventory, match=rf"{path}, line 3: "):
+        loaded({path: text}, WITH_SERVER)
+
+
+@pytest.mark.parametrize("path", ["group_vars/web.yml", "host_vars/10.10.30.10"])
+def test_an_invalid_file_with_the_login_of_another_machine_is_skipped(loaded, path):
+    _, warnings = loaded({path: LOGIN + "a: b: c"}, WITH_SERVER)
+    assert not [each for each in warnings if path in each]

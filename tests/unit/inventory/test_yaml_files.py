@@ -1,6 +1,7 @@
 """Inventory files: the values in them, and errors with their lines."""
 
 import contextlib
+import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -11,8 +12,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from etcd_component import inventory
-from etcd_component.inventory.reading.limits import MAX_DEPTH
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from etcd_component.text.yaml_nodes import MAX_DEPTH
+from tests.unit.helpers.source_code import PACKAGE
 
 Refusal = Callable[[str | bytes], ConfigurationError]
 
@@ -55,7 +57,12 @@ def refusal(tmp_path: Path) -> Refusal:
         ("2024-99-99", "2024-99-99"),
         ("9" * 5000, "9" * 5000),
         ("'5'", "5"),
-        ('"x\\ud83d\\ude00"', "x\U0001f600"),
+        ('"x\\U0001f600"', "x\U0001f600"),
+        ("b\tc", "b\tc"),
+        (
+            "{url: https://b/?c=d, password: Made.Up?42}",
+            {"url": "https://b/?c=d", "password": "Made.Up?42"},
+        ),
         ("!!str 5", "5"),
         ("!!int '5'", 5),
         ("!!int five", "five"),
@@ -169,31 +176,21 @@ def _nested_aliases(innermost: str, more: Callable[[str], str], levels: int) -> 
         ("a: 1\na: 2\n", ", line 2", "duplicate key 'a'", "keep only one"),
         ("a: {1: x,\n  '1': y}\n", ", line 2", "duplicate key '1'", "keep only one"),
         ("b:\n  c:\n    h: {}\n    h: {}\n", ", line 4", "duplicate key 'h'", "keep only one"),
-        ('"\\U0001f600": 1\n"\\ud83d\\ude00": 2\n', ", line 2", "duplicate key", "keep only one"),
-        ('a: 1\nb: "\\ud83d"\n', ", line 2", "half a surrogate pair", "the character itself"),
-        (
-            'a: 1\n"\\ude00\\ud83d": b\n',
-            ", line 2",
-            "half a surrogate pair",
-            "the character itself",
-        ),
-        (
-            'a: 1\nb: "\\U00110000"\n',
-            ", line 2",
-            "is not a valid character",
-            "the character itself",
-        ),
-        (
-            'a: 1\nb: "\\UFFFFFFFF"\n',
-            ", line 2",
-            "is not a valid character",
-            "the character itself",
-        ),
+        ('a: 1\nb: "\\ud83d"\n', ", line 2", "not a valid character", "the character itself"),
+        ('a: 1\nb: "\\UFFFFFFFF"\n', ", line 2", "not a valid character", "the character itself"),
+        ("a: 1\nb: !%C0%80 c\n", ", line 2", "a tag", "in quotes"),
+        ("a: 1\nb: !c!d e\n", ", line 2", "a tag", "in quotes"),
+        ("a: 1\nb: !c^d\n", ", line 2", "a tag", "in quotes"),
+        ("# 生产环境的数据库集群\na: \a\nb: 1\nc: 2\n", ", line 2", "'\\x07' is not", "delete it"),
+        ("# 生产环境的数据库集群\na:\n\tb: c\n", ", line 3", "not valid YAML", "instead of tabs"),
+        ("# 生产环境\na: b: c\nd:\t1\n", ", line 2", "not valid YAML", "check the indentation"),
+        ("a:\n  - b\n  c: 1\n", ", line 3", "not indented like", "align it"),
+        ('a: "b" c\n', ", line 1", "not valid YAML", "correct the line"),
         ("a: [1\n", ", line 2", "it is not valid YAML", "correct the line"),
         ("a: b: c\n", ", line 1", "it is not valid YAML", "check the indentation"),
         ("a: *b\n", ", line 1", "an alias has no anchor", "in quotes"),
         ("a: &x 1\nb: &x 2\n", ", line 2", "duplicate anchor", "a unique name"),
-        ("a:\n\tb: c\n", ", line 2", "'\\t'", "spaces instead of tabs"),
+        ("a:\n\tb: c\n", ", line 2", "it is not valid YAML", "spaces instead of tabs"),
         (b"a: b\n# gr\xfcn\n", ", line 2", "not UTF-8 text", "save it as UTF-8"),
         ("a:\n\xa0\xa0b: c\n", ", line 2", "invisible character U+00A0", "ordinary spaces"),
         ("a: b\nc:\xa0d\n", ", line 2", "invisible character U+00A0", "ordinary spaces"),
@@ -203,8 +200,6 @@ def _nested_aliases(innermost: str, more: Callable[[str], str], levels: int) -> 
         ("a: b\nc: \a\n", ", line 2", "'\\x07' is not allowed", "delete it"),
         ("a: b\n".encode("utf-16-le"), ", line 1", "UTF-16 with a byte order mark", "as UTF-8"),
         ("a: b\n".encode("utf-32"), ", line 1", "not UTF-8 text", "save it as UTF-8"),
-        ("a: b\nc: d\te\n", ", line 2", "it is not valid YAML", "spaces instead of tabs"),
-        ("a: [https://b/?c]\n", ", line 1", "'?'", "in quotes"),
         ("a: 1\n---\nb: 2\n", ", line 2", "a second document", "keep one document"),
         ("- a\n", "", "it is a list, not a YAML mapping", "groups with hosts"),
         ("a\n", "", "it is text, not a YAML mapping", "groups with hosts"),
@@ -272,9 +267,41 @@ def test_an_invalid_file_is_refused_with_line_and_fix(
     assert fix in error.fix
 
 
-def test_a_file_is_read_without_libyaml(yaml_file, monkeypatch):
-    monkeypatch.delattr(yaml, "CSafeLoader", raising=False)
-    assert inventory.read_file(yaml_file("a: {b:, c:}")) == {"a": {"b": None, "c": None}}
+@pytest.mark.parametrize(
+    ("content", "fix", "corrected"),
+    [
+        ('{"a": "\\ud83d\\ude00"}', "write the character itself", '{"a": "\U0001f600"}'),
+        ("a: {b:, c:}", "write a space after the colon", "a: {b: , c: }"),
+        ("a: {b: c\n\t}", "write spaces instead of tabs", "a: {b: c\n }"),
+    ],
+)
+def test_what_only_the_parser_in_python_reads_has_a_fix(
+    refusal, yaml_file, content, fix, corrected
+):
+    assert fix in refusal(content).fix
+    assert inventory.read_file(yaml_file(corrected))
+
+
+def test_without_libyaml_there_is_one_error(yaml_file, monkeypatch):
+    monkeypatch.delattr(yaml, "CSafeLoader")
+    monkeypatch.setattr(yaml, "__with_libyaml__", False)
+    environment = {"ETCD_SITE": str(yaml_file("sshUser: a"))}
+    with pytest.raises(InvalidInventory) as invalid:
+        inventory.load({"inventoryFile": environment["ETCD_SITE"]}.get, environment, offline=True)
+    (error,) = invalid.value.errors
+    assert "libyaml" in error.problem
+
+
+def test_the_workstation_uses_yaml_only_through_one_composer():
+    parses = re.compile(r"\byaml\.(\w*load|compose|parse|scan)\w*\(|Loader\b")
+    found = {
+        file.relative_to(PACKAGE).as_posix()
+        for file in PACKAGE.rglob("*.py")
+        if file.relative_to(PACKAGE).parts[0] not in {"guest", "agent"}
+        and re.search(r"(?m)^\s*(import|from) yaml\b", text := file.read_text())
+        and parses.search(text)
+    }
+    assert found == {"text/yaml_nodes.py"}
 
 
 def test_nesting_is_limited(yaml_file: Callable[..., Path]) -> None:

@@ -16,6 +16,7 @@ from etcd_component.cli.prompts import dialog
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 from etcd_component.state.local.files import read_login_backend
+from etcd_component.text.yaml_nodes import read_pulumi_file
 
 _VARIABLE = "PULUMI_BACKEND_URL"
 _DIRECTORY = "~/etcd-state"
@@ -48,8 +49,8 @@ def choose(stack: str, stack_file: Path, flag: str | None) -> StatePlace:
             f"the stack {stack} names an organization, which only Pulumi Cloud has. Run"
             f" `pulumi login` and keep the state there, or write --stack {parts.name}"
         )
-    settings = stack_file.read_text("utf-8", "replace")
-    was_created = bool(re.search(r"(?m)^(encryptionsalt|encryptedkey):", settings))
+    keys = read_pulumi_file(stack_file)
+    was_created = "encryptionsalt" in keys or "encryptedkey" in keys
     if url.startswith("file:///") and not was_created:
         directory = Path(url.removeprefix("file://").partition("?")[0])
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -59,8 +60,8 @@ def choose(stack: str, stack_file: Path, flag: str | None) -> StatePlace:
         with Path("Pulumi.yaml").open("a", encoding="utf-8") as stream:
             stream.write(f"\nbackend:\n  url: {json.dumps(url, ensure_ascii=False)}\n")
         terminal.show(f"Pulumi.yaml now names {url}.")
-    has_key_service = project.is_cloud(url) or "\nencryptedkey:" in f"\n{settings}"
-    return StatePlace(stack, has_stack, "encryptionsalt:" in settings or not has_key_service)
+    has_key_service = project.is_cloud(url) or "encryptedkey" in keys
+    return StatePlace(stack, has_stack, "encryptionsalt" in keys or not has_key_service)
 
 
 def _look_up(url: str, stack: str) -> tuple[str, Mapping[str, Any] | None]:

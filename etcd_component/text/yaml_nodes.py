@@ -1,26 +1,47 @@
 """Parses YAML into nodes that know their lines, and converts nodes to values.
 
+This is the only YAML parser of the workstation. It is libyaml, as in Ansible, but only its events
+are used: its own composer has no limits, and crashes on deep nesting.
+
 Scalars are read as in YAML 1.2 and by Pulumi: only `true` and `false` are booleans. Values that
 YAML 1.2 and Pulumi read differently, such as `010`, stay text. Keys are always text.
 """
 
+import gc
 import itertools
 import re
-from collections.abc import Callable, Iterable, Sequence
+import shlex
+import sys
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from functools import lru_cache
+from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 import yaml
 
-from etcd_component.inventory.reading import limits
-from etcd_component.inventory.reading.limits import MAX_DEPTH, TEXT_PER_VALUE, Budget
-from etcd_component.inventory.values import Foreign, Uncut, Verbatim
-from etcd_component.shared.values.yaml_tabs import TabsAsSpaces
+from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from etcd_component.text.input_text import UndecodableError, decode
+
+MAX_VALUES: Final = 250_000
+"""The maximum number of keys and values as written, without the variables of other programs."""
+MAX_EXPANDED: Final = 1_000_000
+"""The maximum number of all keys and values after YAML aliases are expanded."""
+TEXT_PER_VALUE: Final = 100
+"""A string counts as one more value for each run of this many characters."""
+MAX_DEPTH: Final = 40
+"""The maximum nesting of mappings and lists.
+
+An ordinary inventory has six levels, and far deeper nesting would exhaust Python's stack.
+"""
+
+SPLIT: Final = "split the inventory among several stacks"
+TOO_DEEP: Final = f"mappings and lists are nested deeper than the limit of {MAX_DEPTH} levels"
 
 _YAML: Final = "tag:yaml.org,2002:"
 _QUOTE: Final = "use text as the key; quote a value that begins with {{"
-_CHARACTER: Final = "write the character itself"
 _MERGE: Final = f"{_YAML}merge"
-_SURROGATE: Final = re.compile(r"[\ud800-\udfff]")
 _NUMBER: Final = re.compile(r"[-+]?(?:0|[1-9][0-9]{0,18})(?P<fraction>\.[0-9]{1,18})?")
 _TEXT: Final = f"{_YAML}str"
 _WORDS: Final = {
@@ -29,10 +50,43 @@ _WORDS: Final = {
     "<<": _MERGE,
 }
 """The YAML tag of each unquoted word that is not a string."""
+_BAD_TAG: Final = "YAML reads text that begins with ! as a tag", "write it in quotes"
 
 
 IsForeign = Callable[[Sequence[str]], bool]
 """Whether the keys from the top of a file lead into a variable of another program."""
+
+
+@dataclass(slots=True)
+class Budget:
+    """How many more keys and values the inventory and its variable files may have together."""
+
+    values: int = MAX_VALUES
+    expanded: int = MAX_EXPANDED
+
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether a file has been refused for exceeding one of these limits."""
+        return min(self.values, self.expanded) < 0
+
+
+@dataclass(frozen=True, slots=True)
+class Foreign:
+    """A YAML value with the tag of another program, such as `!vault`."""
+
+    tag: str = field(repr=False)
+
+
+class Verbatim(str):
+    """Text in which `{{ }}` is not a Jinja expression, such as a generated password."""
+
+
+class Uncut(dict[str, Any]):
+    """Variables from a file in which no comma has cut a value short.
+
+    In YAML's `{a: x,y}`, the comma ends the value and makes `y` a key. The parser returns this
+    class if it has ruled that mistake out, so that no warning about it is given.
+    """
 
 
 class Unreadable(Exception):  # noqa: N818 - the domain's word
@@ -46,24 +100,109 @@ class Unreadable(Exception):  # noqa: N818 - the domain's word
         self.fix = fix
 
 
+class BadSyntax(Unreadable):
+    """A text that is not YAML."""
+
+
+def file_error(path: Path, problem: str, fix: str, line: int | None = None) -> InvalidInventory:
+    """Return an error about a file, or about one of its lines."""
+    location = str(path) if line is None else f"{path}, line {line}"
+    return InvalidInventory([ConfigurationError(location, problem, fix)])
+
+
+def require_libyaml() -> None:
+    """Raise InvalidInventory if PyYAML was built without libyaml."""
+    if not yaml.__with_libyaml__:
+        fix = (
+            f"install its wheel: `pip --python {shlex.quote(sys.executable)} install"
+            " --force-reinstall --only-binary :all: pyyaml`. If this platform has none, install"
+            " libyaml with its headers, and build PyYAML again"
+        )
+        raise InvalidInventory([ConfigurationError("PyYAML", "it was built without libyaml", fix)])
+
+
+def read_pulumi_file(file: Path) -> Mapping[str, yaml.Node]:
+    """Return the top-level nodes of a project or stack file by key. `value_of` accepts them all.
+
+    The result is empty if the file cannot be opened or has no mapping, which Pulumi reports. Raises
+    InvalidInventory if it cannot be parsed, because Pulumi accepts more, such as a second document.
+    """
+    try:
+        # Skip a pipe: Pulumi has already drained it, and opening it may block.
+        content = file.read_bytes() if file.is_file() else b""
+    except OSError:
+        return {}
+    try:
+        return _top_level_nodes(decode(content))
+    except UndecodableError as error:
+        raise file_error(file, str(error), error.fix, error.line) from None
+    except Unreadable as error:
+        raise file_error(file, error.problem, error.fix, error.line) from None
+
+
+@lru_cache(maxsize=2)
+def _top_level_nodes(text: str) -> Mapping[str, yaml.Node]:
+    """Parse the project's or the stack's file once, although a run reads each several times."""
+    if not isinstance(node := compose(text), yaml.MappingNode):
+        return {}
+    value_of(node, [])
+    return entries(node)
+
+
 def compose(
     content: str, budget: Budget | None = None, is_foreign: IsForeign = lambda _: False
 ) -> yaml.Node | None:
     """Parse a text with one YAML document, and deduct its values from `budget`; None if empty.
 
-    Raises yaml.YAMLError for invalid syntax; Unreadable for invalid anchors and escapes, a second
-    document, and where a limit is exceeded.
+    Raises BadSyntax; Unreadable for invalid anchors, a second document, and where a limit is
+    exceeded; InvalidInventory without libyaml.
     """
-    parser = _Parser(content)
+    require_libyaml()
+    encoded, composer = content.encode(), _Composer(budget or Budget(), is_foreign)
     try:
-        return _Composer(budget or Budget(), is_foreign).document(parser)
-    except (ValueError, OverflowError):
-        problem = "an escape is not a valid character"
-        raise Unreadable(parser.line + 1, problem, _CHARACTER) from None
+        with _pausing_garbage_collection():
+            return composer.document(yaml.CSafeLoader(encoded))
+    except yaml.reader.ReaderError as error:
+        line = encoded.count(b"\n", 0, error.position) + 1  # libyaml counts bytes.
+        problem = f"the character {chr(error.character)!r} is not allowed in YAML"
+        raise BadSyntax(line, problem, "delete it") from None
+    except yaml.MarkedYAMLError as error:
+        raise _syntax_error(encoded, error) from None
+    except UnicodeDecodeError:  # The %XX escapes of a tag are not UTF-8.
+        tag = re.search(rb"!\S*%[89a-fA-F]", encoded)
+        raise BadSyntax(encoded.count(b"\n", 0, tag.start() if tag else 0) + 1, *_BAD_TAG) from None
 
 
-class _Parser(TabsAsSpaces, yaml.SafeLoader):
-    """PyYAML's parser in Python. The faster one, libyaml, is missing from some installations."""
+@contextmanager
+def _pausing_garbage_collection() -> Iterator[None]:
+    """Keep the collector from searching the growing tree, which doubles a large file's time."""
+    was_enabled = gc.isenabled()
+    gc.disable()
+    try:
+        yield
+    finally:
+        if was_enabled:
+            gc.enable()
+
+
+def _syntax_error(encoded: bytes, error: Any) -> BadSyntax:
+    """Return libyaml's error with a fix. Its texts have nothing of the file."""
+    mark, problem, fix = error.problem_mark, error.problem, "correct the line"
+    # Use the line and column of the mark, because its index mixes bytes and characters.
+    line = b"".join(encoded.split(b"\n", mark.line + 1)[mark.line : mark.line + 1]).decode()
+    if "\t" in line[: mark.column + 1]:
+        fix = "write spaces instead of tabs"
+    elif "block" in str(error.context) and not line[: mark.column].strip():
+        problem, fix = "the line is not indented like those before it", "align it with its siblings"
+    elif "tag" in f"{error.context} {problem}":
+        problem, fix = _BAD_TAG
+    elif "Unicode character escape" in problem:
+        problem, fix = "an escape is not a valid character", "write the character itself"
+    elif "unexpected ':'" in problem:
+        fix = "write a space after the colon, or put the text in quotes"
+    elif "mapping values are not allowed" in problem:
+        fix = "check the indentation and the colon of the line before, or quote a text with `: `"
+    return BadSyntax(mark.line + 1, f"it is not valid YAML: {problem}", fix)
 
 
 class _Anchored(NamedTuple):
@@ -82,11 +221,13 @@ class _Composer:
         self._keys: list[str] = []
         """The key path of the node that is being composed."""
         self._is_counted = True
-        """Whether the current node counts against the limit `limits.MAX_VALUES`.
+        """Whether the current node counts against the limit `MAX_VALUES`.
 
         False inside a variable of another program.
         """
         self._deepest = 0
+        self._available, self._aliased = budget.expanded, 0
+        """The values that this file may have, and those that its aliases have added."""
         self._anchors: dict[str, _Anchored | None] = {}
         """The anchored nodes by anchor; None while a node is still being composed."""
 
@@ -124,17 +265,14 @@ class _Composer:
         if (anchored := self._anchors[event.anchor]) is None:
             problem = f"the anchor &{event.anchor} contains its own alias"
             raise Unreadable(_line(event), problem, "write the value itself")
+        self._aliased += anchored.values
         self._count(event, 1, depth + anchored.levels, anchored.values)
         return anchored.node
 
     def _new_node(self, event: Any, events: Iterable[Any], depth: int) -> yaml.Node:
         tag, mark = None if event.tag == "!" else event.tag, event.start_mark
         if isinstance(event, yaml.ScalarEvent):
-            text = (
-                event.value
-                if event.value.isascii()
-                else _join_surrogates(event.value, _line(event))
-            )
+            text = event.value
             self._count(event, 1 + len(text) // TEXT_PER_VALUE, depth)
             if not tag and event.implicit[0]:
                 tag = f"{_YAML}int" if _NUMBER.fullmatch(text) else _WORDS.get(text)
@@ -169,27 +307,18 @@ class _Composer:
         left.values -= values if self._is_counted else 0
         left.expanded -= expanded or values
         if left.values < 0:
-            problem = f"the limit of {limits.MAX_VALUES} keys and values is exceeded"
-            raise Unreadable(_line(event), problem, limits.SPLIT)
+            problem = f"the limit of {MAX_VALUES} keys and values is exceeded"
+            raise Unreadable(_line(event), problem, SPLIT)
         if left.expanded < 0:
-            problem = (
-                f"with aliases expanded, the limit of {limits.MAX_EXPANDED} values is exceeded"
-            )
-            raise Unreadable(_line(event), problem, f"use fewer aliases, or {limits.SPLIT}")
+            problem = f"the limit of {MAX_EXPANDED} values is exceeded"
+            fix = "move the variables of other programs into files of their own in group_vars"
+            if self._aliased > self._available // 2:
+                problem, fix = f"with aliases expanded, {problem}", "use fewer aliases"
+            raise Unreadable(_line(event), problem, f"{fix}, or {SPLIT}")
         if depth > self._deepest:
             self._deepest = depth
             if depth > MAX_DEPTH:
-                raise Unreadable(_line(event), limits.TOO_DEEP, "use fewer levels")
-
-
-def _join_surrogates(text: str, line: int) -> str:
-    """Join surrogate pairs, which JSON's escapes produce. Raises Unreadable."""
-    if not _SURROGATE.search(text):
-        return text
-    try:
-        return text.encode("utf-16-le", "surrogatepass").decode("utf-16-le")
-    except UnicodeDecodeError:
-        raise Unreadable(line, "an escape is half a surrogate pair", _CHARACTER) from None
+                raise Unreadable(_line(event), TOO_DEEP, "use fewer levels")
 
 
 Duplicates = list[tuple[tuple[str, ...], int]]
