@@ -51,10 +51,12 @@ def read(hosts: Located, group: Group, diagnostics: Diagnostics) -> list[ServerE
     grouped: dict[str, ServerEntry] = {}
     unknown: list[Located] = []
     errors = len(diagnostics.errors)
+    # With the members' address for SSH, an unlisted server's files would go to another machine.
+    inherited = {name: each for name, each in group.vars.items() if name != "ansible_host"}
 
     def entry(location: str, key: Any, own: Mapping[str, Any]) -> ServerEntry:
         host = network.server(key)
-        vars_ = others.vars_of(str(key)) if others.has_host(str(key)) else group.vars
+        vars_ = others.vars_of(str(key)) if others.has_host(str(key)) else inherited
         return ServerEntry(location, host, _login_options(vars_, own, diagnostics), bool(own))
 
     for item in _items(hosts):

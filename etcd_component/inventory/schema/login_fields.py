@@ -9,10 +9,10 @@ LOGIN: Final = (
     Parameter(
         "ansible_host",
         types.SSH_HOST,
-        "Address for SSH, if it is not the member's.",
+        "Address for SSH, if it is not the member's. Machines that share one need different ports.",
         unset="the host's key",
         example="192.0.2.10",
-        level=Level.INSTANCE,
+        level=Level.EITHER,
         in_model="host",
     ),
     Parameter(

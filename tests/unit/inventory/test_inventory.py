@@ -483,7 +483,6 @@ def test_alternative_names_of_a_variable_must_have_the_same_value(
         ("etcd_data", "/data/my etcd", "characters other than letters"),
         ("etcd_peer_port", 2379, "etcd_port and etcd_peer_port are both 2379"),
         ("etcd_seq", 1, "etcd_seq is set for all hosts"),
-        ("ansible_host", "10.0.0.1", "ansible_host is set for all hosts"),
         ("ansible_user", "-oProxyCommand=x", "is not a user name"),
         ("ansible_port", "ssh", "is not a whole number"),
     ],

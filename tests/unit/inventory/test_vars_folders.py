@@ -320,3 +320,25 @@ def test_an_invalid_file_with_the_login_of_a_member_or_server_is_refused(loaded,
 def test_an_invalid_file_with_the_login_of_another_machine_is_skipped(loaded, path):
     _, warnings = loaded({path: LOGIN + "a: b: c"}, WITH_SERVER)
     assert not [each for each in warnings if path in each]
+
+
+def test_one_address_for_all_machines_needs_different_ports(loaded):
+    text = """\
+all: {vars: {ansible_host: 203.0.113.9}}
+etcd:
+  hosts: {a.test: {etcd_seq: 1, ansible_port: 2201}, b.test: {etcd_seq: 2, ansible_port: 2202}}
+"""
+    cluster, _ = loaded({}, text)
+    logins = [each.node.login for each in cluster.instances]
+    assert [(e.host, e.port) for e in logins] == [("203.0.113.9", 2201), ("203.0.113.9", 2202)]
+    with pytest.raises(InvalidInventory, match="same SSH host and port") as refused:
+        loaded({}, text.replace("2202", "2201"))
+    assert len(refused.value.errors) == 1
+
+
+def test_a_server_that_the_inventory_lacks_does_not_get_the_address_of_the_members(loaded):
+    text = WITH_SERVER.replace("hosts: db", "hosts: [10.10.20.10, 10.10.20.99]")
+    files = {"group_vars/all": "ansible_host: gate.test", "group_vars/db": "ansible_port: 2202"}
+    cluster, _ = loaded(files, text)
+    logins = [each.login for each in cluster.settings.deliveries["pg"].servers]
+    assert [(e.host, e.port) for e in logins] == [("gate.test", 2202), ("10.10.20.99", 22)]
