@@ -141,6 +141,7 @@ def load(
     validate(clusters, monitor, diagnostics)
     if settings.secrets and settings.site_secrets and not diagnostics.errors:
         stack_secrets.check_site(settings.site_secrets, settings.secrets, clusters, diagnostics)
+    diagnostics.errors = stack_secrets.with_advice_on_braces(diagnostics.errors, groups)
     if file := settings.inventory_file:
         diagnostics.errors = [
             vars_folders.with_opt_out_advice(each, file) for each in diagnostics.errors

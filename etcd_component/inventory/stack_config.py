@@ -34,7 +34,7 @@ from etcd_component.ssh.workstation import paths
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 from etcd_component.text.input_text import UndecodableError, decode
 from etcd_component.text.suggestions import hint
-from etcd_component.text.yaml_nodes import Foreign
+from etcd_component.text.yaml_nodes import Foreign, Verbatim
 
 NAMESPACE: Final = "etcd"
 """The project's name, and the namespace of its configuration keys."""
@@ -484,7 +484,12 @@ def parse_settings(
     if "checksumsFile" in settings:
         with diagnostics.at(valid["checksumsFile"].location):
             checksums = _add_checksums_from_file(checksums, settings["checksumsFile"], diagnostics)
-    defaults = {key: Located(settings[key], f"etcd:{key}") for key in SECRETS if key in settings}
+    defaults = {
+        # Ansible never reads a setting, so braces in it are not Jinja.
+        key: Located(Verbatim(value) if values.looks_like_jinja(value) else value, f"etcd:{key}")
+        for key in SECRETS
+        if (value := settings.get(key)) is not None
+    }
     if "archiveUrl" in valid:
         defaults["etcd_archive_url"] = valid["archiveUrl"]
     file = settings.get("inventoryFile")

@@ -18,7 +18,7 @@ from etcd_component.inventory.schema.declarations import Declaration
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Located
 from etcd_component.inventory.values.age_keys import is_declined
-from etcd_component.model.errors import Diagnostics, InvalidValue, redact_key
+from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, redact_key
 from etcd_component.text.suggestions import hint
 from etcd_component.text.words import join_words
 from etcd_component.text.yaml_nodes import Verbatim
@@ -58,7 +58,7 @@ def warn_of_plain_text(groups: Sequence[Group], diagnostics: Diagnostics) -> Non
         # Do not warn of root's password, because Pigsty's own playbooks read it from the same file.
         for name in (_SHAPE.keys() & group.vars.keys()) - {"etcd_root_password"}:
             located = group.vars[name]
-            for path, value in _plain_secrets(located.value, _SHAPE[name], ()):
+            for path, value in _plain_secrets(located.value, _SHAPE[name]):
                 if (name, *path) == _PASSPHRASE and is_declined(value):
                     continue
                 setting = path_text(_SETTING, _cluster_name(group), name, *path)
@@ -73,16 +73,38 @@ def warn_of_plain_text(groups: Sequence[Group], diagnostics: Diagnostics) -> Non
                 )
 
 
-def _plain_secrets(
+def with_advice_on_braces(
+    errors: Sequence[ConfigurationError], groups: Sequence[Group]
+) -> list[ConfigurationError]:
+    """Return the errors, with the command that sets each secret that was refused as Jinja."""
+    fixes = {
+        ".".join((group.vars[name].location, *path)): Text(
+            "set the secret itself with {pulumi:config set --secret --path '{setting}'}, which"
+            " overrides this value and keeps any braces",
+            setting=path_text(_SETTING, _cluster_name(group), name, *path),
+        )
+        for group in groups
+        for name in _SHAPE.keys() & group.vars.keys()
+        for path, value in _written_secrets(group.vars[name].value, _SHAPE[name], ())
+        if values.looks_like_jinja(value)
+    }
+    return [replace(each, fix=fixes.get(each.location, each.fix)) for each in errors]
+
+
+def _written_secrets(
     value: Any, shape: "_Shape | Declaration", path: _Path
 ) -> Iterator[tuple[_Path, Any]]:
     if isinstance(shape, Declaration):
-        if shape.type.is_secret and isinstance(value, str | int) and not _is_for_ansible(value):
+        if shape.type.is_secret and isinstance(value, str | int):
             yield path, value
     elif isinstance(value, Mapping):
         for key, child in value.items():
             if inner := shape.get(_ANY) or shape.get(key):
-                yield from _plain_secrets(child, inner, (*path, str(key)))
+                yield from _written_secrets(child, inner, (*path, str(key)))
+
+
+def _plain_secrets(value: Any, shape: "_Shape | Declaration") -> list[tuple[_Path, Any]]:
+    return [each for each in _written_secrets(value, shape, ()) if not _is_for_ansible(each[1])]
 
 
 def _is_for_ansible(value: Any) -> bool:
@@ -135,8 +157,8 @@ def _warn_of_replaced(
     replaced, kept = {}, set()
     for old, new in zip(before, after, strict=True):
         for name in _SHAPE.keys() & old.vars.keys():
-            now = dict(_plain_secrets(new.vars[name].value, _SHAPE[name], ()))
-            for path, value in _plain_secrets(old.vars[name].value, _SHAPE[name], ()):
+            now = dict(_plain_secrets(new.vars[name].value, _SHAPE[name]))
+            for path, value in _plain_secrets(old.vars[name].value, _SHAPE[name]):
                 location = ".".join((old.vars[name].location, *path))
                 replaced[location] = path_text(start, _cluster_name(old), name, *path)
                 if now.get(path) == value:

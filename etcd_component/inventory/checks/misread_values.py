@@ -82,7 +82,8 @@ def _warn_of_placeholders(values: Iterable[Located], diagnostics: Diagnostics) -
         if _REFERENCE.search(text) or is_no_secret:
             diagnostics.warn(
                 f"{leaf.location} looks like a placeholder or a reference, but nothing fills it in:"
-                " this very text is used. Set the value itself"
+                " this very text is used. If that is intended, ignore this; otherwise set the"
+                " value itself"
             )
 
 

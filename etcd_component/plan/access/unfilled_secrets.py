@@ -21,6 +21,7 @@ _ROOT_PASSWORD: Final = "etcd_root_password"  # noqa: S105 - a parameter
 _PASSPHRASE: Final = "etcd_backup.passphrase"  # noqa: S105 - a parameter
 _PROXY_LOGIN: Final = "etcd_proxy_login"
 _S3_KEYS: Final = ("access_key", "secret_key")
+_REPLACE: Final = "set the real value as a secret, or change the secret if this is its real value"
 
 
 def refuse_new(stack: StackPlan) -> Iterator[Message]:
@@ -38,7 +39,7 @@ def refuse_new(stack: StackPlan) -> Iterator[Message]:
                 name=parameter(name),
                 be="is" if is_in_use else "would be",
             )
-            fix = "change it in a later update" if is_in_use else "set the real value as a secret"
+            fix = "change it in a later update" if is_in_use else _REPLACE
             yield Message.refusal(
                 plan.place, text, by_hand(Action.OTHER, fix), only_warns=is_in_use
             )

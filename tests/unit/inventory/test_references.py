@@ -1,11 +1,15 @@
 """Which texts are unfilled references, and which may be real secrets."""
 
 import random
+import re
 import string
 
 import pytest
 
+from etcd_component import inventory
 from etcd_component.inventory.values.references import is_unfilled
+from etcd_component.model.errors import InvalidInventory
+from etcd_component.plan.access.unfilled_secrets import declared_passwords
 
 
 @pytest.mark.parametrize(
@@ -78,3 +82,42 @@ def test_no_generated_password_is_taken_for_one():
     choices, letters = random.Random(1).choices, string.printable.strip()
     passwords = ("".join(choices(letters, k=24)) for _ in range(20_000))
     assert [*filter(is_unfilled, passwords)] == []
+
+
+GENERATED = "r4{{Vn!8e}}Tq2w"
+
+
+def load(variables, **settings):
+    tree = {"etcd": {"hosts": {"10.10.10.10": {"etcd_seq": 1}}, "vars": variables}}
+    return inventory.load({"inventory": tree, **settings}.get, {}, offline=True)
+
+
+def test_the_setting_for_roots_password_may_have_braces():
+    (cluster,) = load({}, etcd_root_password=GENERATED).clusters
+    assert cluster.settings.root_password == GENERATED
+
+
+@pytest.mark.parametrize(
+    "variables",
+    [
+        {"etcd_root_password": GENERATED},
+        {"etcd_cluster": "dcs", "etcd_users": {"app": {"roles": ["root"], "password": GENERATED}}},
+        {"etcd_clients": {"pg": {"kind": "patroni", "prefix": "/pg/main/", "password": GENERATED}}},
+    ],
+)
+def test_a_password_with_braces_is_kept_by_the_advised_command(variables):
+    with pytest.raises(InvalidInventory) as refused:
+        load(variables)
+    (error,) = refused.value.errors
+    assert GENERATED not in str(error)
+    (path,) = re.findall(r"pulumi config set --secret --path 'etcd:secrets\.(.*?)'", error.fix)
+    secrets = GENERATED
+    for key in reversed(path.split(".")):
+        secrets = {key: secrets}
+    (cluster,) = load(variables, secrets=secrets).clusters
+    assert GENERATED in declared_passwords(cluster).values()
+
+
+def test_the_warning_for_a_doubtful_password_says_that_it_may_stay():
+    (warning,) = (e for e in load({}, etcd_root_password="x7${q}Lm2!").warnings if "looks" in e)
+    assert "If that is intended, ignore this" in warning

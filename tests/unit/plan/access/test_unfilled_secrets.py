@@ -68,9 +68,16 @@ def test_a_new_one_is_refused_once_and_not_shown(place):
     assert refusal == Code("secret-unfilled")
     assert str(refusal) == (
         f"cluster etcd: {place} is a reference or a placeholder that nothing fills in, so its text"
-        " would be the secret; set the real value as a secret"
+        " would be the secret; set the real value as a secret, or change the secret if this is its"
+        " real value"
     )
     assert configuration.warnings == ()
+
+
+def test_a_real_password_that_looks_like_one_passes_once_it_is_changed():
+    (refusal,) = refused(NEW, model({"etcd_root_password": "${Vn8e}"}))
+    assert "change the secret if this is its real value" in str(refusal)
+    assert not refused(NEW, model({"etcd_root_password": "r4Vn8eTq2w"}))
 
 
 @pytest.mark.parametrize("place", PLACES)
