@@ -8,7 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.scripts.conftest import Backend, Project
+from tests.scripts.conftest import ROOT, Backend, Project, put_program
 
 
 def ended_process() -> int:
@@ -75,6 +75,26 @@ def test_recover_uses_the_backend_of_pulumi_login(backend: Backend, tmp_path: Pa
     script = [sys.executable, "-m", "etcd_component", "recover", "three"]
     assert subprocess.run(script, env=environment, check=False).returncode == 0
     assert not lock.exists()
+
+
+FINDING = """\
+import pathlib
+from etcd_component.observe.pulumi_arguments import invocation
+from etcd_component.resources.guards.last_whole_state import find_files
+found = find_files("organization/etcd/three", invocation(pathlib.Path()), is_inline=False)
+pathlib.Path("found").write_text(str(found and found.root))
+"""
+
+
+def test_a_program_behind_a_symbolic_link_finds_a_relative_backend(backend, tmp_path) -> None:
+    real, link = tmp_path / "elsewhere/project", tmp_path / "link"
+    real.mkdir(parents=True)
+    link.symlink_to(real)
+    put_program(real, FINDING)
+    variables = {"PULUMI_BACKEND_URL": "file://../state", "PWD": str(link), "PYTHONPATH": str(ROOT)}
+    for line in (["stack", "init", "three"], ["up", "--stack", "three", "--yes", "--skip-preview"]):
+        subprocess.run(["pulumi", *line], cwd=link, env=backend.environment | variables, check=True)
+    assert (real / "found").read_text() == str(backend.directory / ".pulumi")
 
 
 def test_the_state_is_recovered_if_a_run_was_killed_while_saving(project: Project) -> None:

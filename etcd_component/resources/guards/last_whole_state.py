@@ -24,8 +24,10 @@ from etcd_component.state.local.last_copy import CutOffError, Keeper
 
 def find_files(stack: str, invoked: Invocation, *, is_inline: bool) -> StackFiles | None:
     """Return the files of the stack with this full name; None unless its state is a local file."""
-    # An inline program lacks the variables of its workspace, so ask its engine for them.
-    variables = invoked.variables(files.VARIABLES) if is_inline else os.environ
+    # An inline program lacks the variables of its workspace, and any other has its own `PWD`.
+    variables = invoked.variables(files.VARIABLES if is_inline else {"PWD"})
+    if not is_inline:
+        variables = {**os.environ, **(variables or {})}
     directory = Path(os.path.realpath(invoked.directory))
     with sdk.as_run_error():
         found = files.locate(stack, directory, os.environ if variables is None else variables)

@@ -4,21 +4,27 @@ import fcntl
 import json
 import os
 import pwd
+import re
+import subprocess
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import Path
 from typing import Final
 from urllib.parse import parse_qs, unquote
 
 from etcd_component.command_lines.stack_name import NO_ORGANIZATION, StackName
-from etcd_component.debug_log.errors import ignoring, log_ignored
+from etcd_component.debug_log import children
+from etcd_component.debug_log.errors import ignoring
 from etcd_component.ssh.workstation import paths
 
 FORMATS: Final = (".json", ".json.gz", ".json.zst")
 """The endings of a state's file, which depend on the compression of the run that saved it."""
-VARIABLES: Final = ("PULUMI_BACKEND_URL", "PULUMI_CREDENTIALS_PATH", "PULUMI_HOME")
+VARIABLES: Final = ("PULUMI_BACKEND_URL", "PULUMI_CREDENTIALS_PATH", "PULUMI_HOME", "PWD")
 """The environment variables that decide which backend Pulumi uses."""
+_SECONDS: Final = 60
+"""The timeout of `pulumi whoami`, which may have to reach a remote backend."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,36 +95,63 @@ def locate(
 
     `start` and `environment` are the working directory and the variables of `pulumi`.
     """
-    start = start or Path.cwd()
+    start = paths.as_in_shell(start or Path.cwd(), environment)
     settings = paths.project_settings(start)
-    root = _root(backend_url(settings, environment), start)
+    root = _root(backend_url(settings, environment, start), start)
     parts = StackName.parse(stack, str(settings.get("name", "")))
     if root is None or parts.organization or not parts.project:
         return None
     return StackFiles(root, parts.project, parts.name)
 
 
-def read_login_backend(environment: Mapping[str, str] = os.environ) -> str:
-    """Return the backend of `pulumi login`, or an empty string.
+def read_login_backend(
+    environment: Mapping[str, str] = os.environ, start: Path | None = None
+) -> str:
+    """Return the backend of `pulumi login`, or an empty string. Arguments are as for `locate`."""
+    start = paths.as_in_shell(start or Path.cwd(), environment)
+    home = environment.get("PULUMI_HOME") or str(_home() / ".pulumi")
+    folder = environment.get("PULUMI_CREDENTIALS_PATH") or home
+    with ignoring(OSError, ValueError, KeyError, TypeError):
+        content = Path(folder, "credentials.json").read_bytes()
+        if "$pulumiSecureStore" not in (credentials := json.loads(content)):
+            return str(credentials["current"])
+        return _ask_for_backend(content, folder, home, start)
+    return ""
 
-    Read the credentials file, because `pulumi whoami` would begin a login if there is none.
+
+@lru_cache(maxsize=1)
+def _ask_for_backend(_encrypted: bytes, folder: str, home: str, start: Path) -> str:
+    """Ask Pulumi, which alone can decrypt its credentials. Each login changes the first argument.
+
+    Without a terminal and a token, `pulumi whoami` cannot begin a login.
     """
-    folder = environment.get("PULUMI_CREDENTIALS_PATH") or environment.get("PULUMI_HOME")
-    try:
-        file = Path(folder or _home() / ".pulumi", "credentials.json")
-        return str(json.loads(file.read_bytes())["current"])
-    except (OSError, ValueError, KeyError, TypeError):
-        log_ignored()
-        return ""
+    variables = {**os.environ, "PULUMI_CREDENTIALS_PATH": folder, "PULUMI_HOME": home}
+    for name in ("PULUMI_ACCESS_TOKEN", "PULUMI_BACKEND_URL", "PULUMI_CONSOLE_DOMAIN"):
+        variables.pop(name, None)
+    with ignoring(OSError, subprocess.SubprocessError, ValueError, KeyError):
+        answer = children.run(
+            ["pulumi", "whoami", "--json", "--non-interactive"],
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            check=True,
+            timeout=_SECONDS,
+            cwd=start,
+            env=variables | {"PWD": str(start)},
+        )
+        # For Pulumi Cloud, the answer is the address of the console instead of the backend's.
+        return re.sub(r"^(https?://)app\.([^/]*).*", r"\1api.\2", json.loads(answer.stdout)["url"])
+    return ""
 
 
-def backend_url(settings: Mapping[str, object], environment: Mapping[str, str]) -> str:
+def backend_url(
+    settings: Mapping[str, object], environment: Mapping[str, str], start: Path | None = None
+) -> str:
     """Return the backend that Pulumi uses with a project file's settings; empty if none is set."""
     declared = settings.get("backend")
     url = environment.get("PULUMI_BACKEND_URL") or (
         declared.get("url") if isinstance(declared, dict) else ""
     )
-    return str(url or read_login_backend(environment))
+    return str(url or read_login_backend(environment, start))
 
 
 def _root(url: str, start: Path) -> Path | None:

@@ -1,6 +1,7 @@
 """The backend of the project in the current directory."""
 
 import json
+import os
 import pwd
 from types import SimpleNamespace
 
@@ -23,6 +24,49 @@ def test_the_login_is_read_where_pulumi_keeps_it_even_if_home_differs(tmp_path, 
     monkeypatch.delenv("PULUMI_BACKEND_URL", raising=False)
     monkeypatch.setattr(pwd, "getpwuid", lambda _: SimpleNamespace(pw_dir=tmp_path / "account"))
     assert project.backend_url() == "file:///account"
+
+
+@pytest.fixture
+def whoami(tmp_path, monkeypatch):
+    """Encrypts the login, and takes what `pulumi` answers. Returns the file with its calls."""
+    (tmp_path / "credentials.json").write_text('{"$pulumiSecureStore": 1, "data": "AAAA"}')
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PULUMI_HOME", str(tmp_path))
+    monkeypatch.setenv("PULUMI_ACCESS_TOKEN", "would-log-in")
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    monkeypatch.delenv("PULUMI_BACKEND_URL", raising=False)
+
+    def answer(line):
+        script = tmp_path / "pulumi"
+        script.write_text(f'#!/bin/sh\necho "$*$PULUMI_ACCESS_TOKEN" >> {tmp_path}/calls\n{line}\n')
+        script.chmod(0o700)
+        return tmp_path / "calls"
+
+    return answer
+
+
+@pytest.mark.parametrize(
+    ("line", "url"),
+    [
+        ("""echo '{"user": "a", "url": "file://~/state"}'""", "file://~/state"),
+        ("""echo '{"user": "a", "url": "https://app.example.com"}'""", "https://api.example.com"),
+        ("exit 255", ""),
+    ],
+)
+def test_pulumi_is_asked_once_for_an_encrypted_login_and_cannot_log_in(whoami, line, url):
+    calls = whoami(line)
+    assert project.backend_url() == project.backend_url() == url
+    assert calls.read_text() == "whoami --json --non-interactive\n"
+
+
+def test_pulumi_is_not_asked_without_need(whoami, tmp_path):
+    calls = whoami("exit 1")
+    (tmp_path / "Pulumi.yaml").write_text("backend: {url: 's3://a'}")
+    assert project.backend_url() == "s3://a"
+    (tmp_path / "Pulumi.yaml").unlink()
+    (tmp_path / "credentials.json").unlink()
+    assert project.backend_url() == ""
+    assert not calls.exists()
 
 
 @pytest.mark.parametrize("read", [project.backend_url, paths.program_directory])

@@ -207,6 +207,16 @@ def test_a_url_is_read_as_pulumi_reads_it(url, directory):
     assert found == StackFiles(Path(directory.format(home=home), ".pulumi"), "etcd", "prod")
 
 
+@pytest.mark.parametrize(("shell", "directory"), [("link", "state"), (".", "real/state")])
+def test_a_relative_url_starts_at_the_shells_path_of_the_directory(tmp_path, shell, directory):
+    start = tmp_path / "real/project"
+    start.mkdir(parents=True)
+    (tmp_path / "link").symlink_to(start)
+    variables = {"PULUMI_BACKEND_URL": "file://../state", "PWD": str(tmp_path / shell)}
+    found = files.locate("organization/etcd/prod", start, variables)
+    assert found.root == tmp_path / directory / ".pulumi"
+
+
 def test_another_backend_has_no_files():
     assert not files.locate("organization/etcd/prod", Path("/"), {"PULUMI_BACKEND_URL": "s3://a"})
 
