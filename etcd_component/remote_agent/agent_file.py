@@ -4,6 +4,7 @@ import hashlib
 import io
 import os
 import tempfile
+import threading
 import zipfile
 from functools import cache
 from pathlib import Path
@@ -29,8 +30,9 @@ from etcd_component.agent.__main__ import main
 sys.exit(main())
 """
 
+_PACKING = threading.Lock()
 
-@cache
+
 def agent() -> bytes:
     """Return the archive, which serves both nodes and the monitor.
 
@@ -38,6 +40,13 @@ def agent() -> bytes:
     be the same on every colleague's machine. So line endings are normalised, and the archive is not
     compressed, because the result would depend on the version of zlib.
     """
+    # The threads of all nodes ask at once, and `cache` alone would let each of them pack.
+    with _PACKING:
+        return _pack_own()
+
+
+@cache
+def _pack_own() -> bytes:
     return pack(Path(__file__).parents[1])
 
 

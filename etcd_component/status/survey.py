@@ -14,6 +14,7 @@ from functools import partial
 from pathlib import Path
 from urllib.parse import urlsplit
 
+from etcd_component.remote_agent import agent_file
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni import reader
@@ -50,6 +51,8 @@ def status(stack: str, *, over_ssh: bool = True) -> list[Report]:
     Raises ReportedError if the state cannot be read. `pulumi` must be on PATH, and the current
     directory must be the project's.
     """
+    if over_ssh:
+        agent_file.sha256()  # Pack the agent now, while Pulumi is still exporting the state.
     clusters = desired.read(backend.export_state(stack)["deployment"], stack)
     # Private keys are written here; only the owner can read the directory.
     with tempfile.TemporaryDirectory(prefix="etcd-status-") as directory:

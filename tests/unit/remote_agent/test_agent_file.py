@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.remote_agent import agent_file
+from etcd_component.shared.io.parallel import for_each
 
 
 def test_the_agent_contains_every_module_that_it_needs_and_nothing_else() -> None:
@@ -31,8 +32,16 @@ def test_the_build_is_reproducible() -> None:
         assert entry.date_time == (1980, 1, 1, 0, 0, 0)
         # Compressed bytes would depend on the version of zlib.
         assert entry.compress_type == zipfile.ZIP_STORED
-    agent_file.agent.cache_clear()
+    agent_file._pack_own.cache_clear()
     assert hashlib.sha256(agent_file.agent()).hexdigest() == agent_file.sha256()
+
+
+def test_threads_that_ask_at_once_pack_once(monkeypatch) -> None:
+    packed, pack = [], agent_file.pack
+    monkeypatch.setattr(agent_file, "pack", lambda folder: packed.append(folder) or pack(folder))
+    agent_file._pack_own.cache_clear()
+    assert len({*for_each(lambda _: agent_file.agent(), range(8))}) == 1
+    assert len(packed) == 1
 
 
 def test_a_run_compiles_each_module_once(tmp_path: Path) -> None:
