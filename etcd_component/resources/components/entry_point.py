@@ -7,12 +7,14 @@ from typing import Final
 
 import pulumi
 
+from etcd_component.shared.values.deferred_methods import defer_methods
+
 _ERROR_ALREADY_SHOWN: Final = 32
 """After this exit code, Pulumi adds no error of its own."""
 
 
 def run_as_main(program: Callable[[], object]) -> None:
-    """Run a program with less garbage collection, and show a refusal as a single error.
+    """Run a program with less overhead, and show a refusal as a single error.
 
     Call this only in a `__main__.py`, because it affects the whole process. With the Automation
     API, pass the program's function to Pulumi directly.
@@ -28,7 +30,8 @@ def run_as_main(program: Callable[[], object]) -> None:
     gc.set_threshold(200_000)
     atexit.register(gc.freeze)
     try:
-        program()
+        with defer_methods():
+            program()
     except pulumi.RunError as refusal:
         pulumi.error(str(refusal))
         raise SystemExit(_ERROR_ALREADY_SHOWN) from None
