@@ -20,12 +20,13 @@ _QUERIES: Final[Mapping[str, tuple[StackQuery, ...]]] = {
         ("backup", "backups", "backup-verify", "backup-key"),
         (StackQuery.STATE, StackQuery.CONFIGURATION),
     ),
-    "removal": (StackQuery.ENCRYPTED_STATE,),
+    **dict.fromkeys(("removal", "preview", "up"), (StackQuery.ENCRYPTED_STATE,)),
 }
 """What each command reads first.
 
-A command that may write the state is not listed. It must read the state after its check of the
-stack's locks, or it could write an outdated state back.
+A command must never write back a state that was read before its check of the stack's locks, because
+that state may be outdated. So of the commands that may write the state, only `preview` and `up` are
+listed: `recover` reads the state again before it changes it.
 """
 
 

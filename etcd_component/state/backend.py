@@ -123,6 +123,17 @@ def export_state(
     return {**exported, "deployment": deployment}
 
 
+def take_state_read_ahead(stack: str) -> dict[str, Any] | None:
+    """Return the state without secrets if `read_ahead` has fetched it; None also after a failure.
+
+    The next `export_state` starts Pulumi again.
+    """
+    if _command_line(stack, StackQuery.ENCRYPTED_STATE.value) in _STARTED.get({}):
+        with ignoring(ReportedError):
+            return export_state(stack, secrets=False)
+    return None
+
+
 def require_at_rest(stack: str, state: Mapping[str, Any]) -> None:
     """Raise ReportedError if the state has pending operations, and so must not be edited.
 

@@ -46,6 +46,7 @@ def recover(stack: str) -> dict[str, Any] | None:
     """
     if not (found := files.locate(stack)):
         return None
+    early = backend.take_state_read_ahead(stack)
     with local_failures.translate_errors(found.root.parent), found.exclusively():
         for lock in found.locks():
             # The lock disappears if its run has just ended, so ignore a missing file.
@@ -62,7 +63,10 @@ def recover(stack: str) -> dict[str, Any] | None:
                 f" {done.damaged}."
             )
     if found.state():
-        state = backend.export_state(stack, secrets=False)
+        # The early state was read before the check of the locks, so it must not be written back.
+        if done or (early and early["deployment"].get("pending_operations")):
+            early = None
+        state = early or backend.export_state(stack, secrets=False)
         integrity.require(state["deployment"], stack)
         if not state["deployment"].get("pending_operations"):
             return state

@@ -16,7 +16,6 @@ from etcd_component.ssh.diagnosis.plugin_errors import explanation
 from etcd_component.state import backend
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
-from etcd_component.status.collect import signs_of_life
 
 
 def explain(errors: Mapping[str, str], stack: str) -> list[str]:
@@ -27,6 +26,9 @@ def explain(errors: Mapping[str, str], stack: str) -> list[str]:
     # Read the state only if there is a connection error.
     if not any(explanation("", "", DEFAULT_PORT, each, lambda _: "") for each in errors.values()):
         return []
+    # Import it only here, because it loads much of the status and the plan, which is slow.
+    from etcd_component.status.collect import signs_of_life
+
     previous, failures = read_record(stack), []
     sign_of_life = cache(partial(signs_of_life.find_for_machine, previous))
     for step, error in errors.items():

@@ -6,13 +6,15 @@ import os
 import signal
 import subprocess
 import sys
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from etcd_component import inventory
-from etcd_component.cli.commands import backups
+from etcd_component.cli.commands import backups, recover
 from etcd_component.debug_log import children
 from etcd_component.inventory import stack_file
 from etcd_component.model import Client, Permission
@@ -111,6 +113,46 @@ def test_the_status_does_not_load_the_readers_of_the_inventory():
     modules = subprocess.check_output([sys.executable, "-c", code], text=True).split()
     assert among(modules, "status.survey")
     assert not among(modules, "inventory")
+
+
+@pytest.mark.parametrize("command", ["preview", "up --yes --skip-preview"])
+def test_an_update_needs_one_early_export_and_no_status(command, local_state):
+    Path("preview.json").touch()
+    Path("up.json").touch()
+    Path("Pulumi.prod.yaml").write_text("encryptionsalt: v1\n")
+    at_end, at_export, _ = watched(f"{command} prod")
+    assert not among(at_export, "cli.commands", "inventory")
+    assert not among(at_end, "status.collect", "plan.types")
+    assert calls() == sorted(["stack", command.split()[0]])
+
+
+@pytest.fixture
+def local_state(tmp_path, monkeypatch):
+    monkeypatch.setenv("PULUMI_BACKEND_URL", f"file://{tmp_path}")
+    file = tmp_path / ".pulumi/stacks/etcd/prod.json"
+    file.parent.mkdir(parents=True)
+    file.write_text('{"version": 3, "checkpoint": {}}')
+
+
+@pytest.mark.parametrize(
+    ("early", "is_repaired"),
+    [
+        ('{"deployment": {"pending_operations": [{"resource": {}}]}}', False),
+        ("cut off", False),
+        ('{"deployment": {}}', True),
+    ],
+)
+def test_recover_reads_again_what_it_would_write_back_or_has_repaired(
+    early, is_repaired, local_state, no_read_ahead, monkeypatch
+):
+    def repair(_):
+        Path("stack.json").write_text('{"deployment": {"newer": true}}')
+        return Mock(**{"copy.saved": datetime.now(UTC)}) if is_repaired else None
+
+    Path("stack.json").write_text(early)
+    monkeypatch.setattr(recover.repair, "repair", repair)
+    with no_read_ahead("prod", [StackQuery.ENCRYPTED_STATE]):
+        assert recover.recover("prod") == {"deployment": {"newer": True}}
 
 
 def test_an_answer_that_was_read_ahead_is_used_once_and_for_its_own_query(no_read_ahead):
