@@ -6,7 +6,7 @@ Nodes are inspected over SSH, and members are queried over TLS.
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import chain
@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from etcd_component.debug_log.errors import log_ignored
-from etcd_component.model import Cluster, Instance
+from etcd_component.model import Cluster, Instance, Login
 from etcd_component.model.errors import ReportedError
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
@@ -50,11 +50,28 @@ _POLL_SECONDS: Final = 0.05
 _TIMED_OUT: Final = "timed out"
 
 
+def has_recorded_logins(clusters: Iterable[Cluster], previous: StackRecord) -> bool:
+    """Return whether an update has used the login of each node, and all logins use OpenSSH.
+
+    The nodes may then be inspected before the checks of an edit have passed. Only with OpenSSH do
+    parallel commands share a login. Otherwise the checks and the inspection would each try a
+    refused key, and sshd blocks an address after a few refusals.
+    """
+    return all(
+        each.node.login.uses_openssh
+        and each.name in previous.instances
+        and each.node.login == previous.instances[each.name].login
+        for cluster in clusters
+        for each in cluster.present
+    )
+
+
 class DriftObserver:
     """A background observation that starts on creation, with the inventory's logins."""
 
-    def __init__(self, clusters: Iterable[Cluster], previous: StackRecord) -> None:
+    def __init__(self, clusters: Sequence[Cluster], previous: StackRecord) -> None:
         """Start the threads. `previous` is the recorded state to compare with."""
+        self._clusters = clusters
         self._deadline = time.monotonic() + SECONDS
         # Private keys are written here; only the owner can read the directory.
         self._directory = tempfile.TemporaryDirectory(
@@ -80,6 +97,10 @@ class DriftObserver:
             for instance in cluster.present
         }
         self._members_thread = _start_thread(self._query_clusters, previous)
+
+    def inspects(self, clusters: Iterable[Cluster]) -> bool:
+        """Return whether an observation of these clusters would inspect the same nodes alike."""
+        return _list_inspections(clusters) == _list_inspections(self._clusters)
 
     def reports(self) -> list[Report]:
         """Wait until all have answered or the time is up, and return a report per cluster.
@@ -209,6 +230,11 @@ class DriftObserver:
             and all(link.name != name for link in seen.readings.network.links)
         )
         return next(chain(peers_reaching(name, inspected), untried), "")
+
+
+def _list_inspections(clusters: Iterable[Cluster]) -> list[tuple[str, Login, str]]:
+    instances = (each for cluster in clusters for each in cluster.present)
+    return [(each.name, each.node.login, each.data_dir) for each in instances]
 
 
 def _start_thread(target: Callable[..., None], *arguments: Any) -> threading.Thread:

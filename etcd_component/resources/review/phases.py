@@ -20,7 +20,7 @@ from etcd_component.model.login import Transport
 from etcd_component.observe import edit
 from etcd_component.observe.clients import known_members, reconnects, scopes
 from etcd_component.observe.clients.client_servers import PreviewLook
-from etcd_component.observe.drift import DriftObserver
+from etcd_component.observe.drift import DriftObserver, has_recorded_logins
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.checks import BEFORE_CORRECTION, OF_MACHINES, CheckStage, run_stages
 from etcd_component.plan.delivery.early_edits import Evidence
@@ -88,6 +88,8 @@ class UpdateReview:
     def perform(self) -> Self:
         """Run the phases before the registration. Raises ReportedError or RunError."""
         self._require_workstation()
+        if pulumi.runtime.is_dry_run():
+            self._start_drift_early()
         self._plan_update()
         self._observe_and_check()
         self._correct_patroni_logins()
@@ -177,11 +179,25 @@ class UpdateReview:
                 return state_disk.find_shortage(plan, self._run)
         return plan
 
+    def _start_drift_early(self) -> None:
+        """Ask the nodes for their drift during the plan and its checks, if no login is new."""
+        clusters = self._requested.clusters
+        if self._may_connect and clusters and has_recorded_logins(clusters, self._run.previous):
+            self._observe_drift(clusters)
+
+    def _observe_drift(self, clusters: Sequence[Cluster]) -> None:
+        """Start the observation, unless one of the same nodes has started already."""
+        if self._drift and self._drift.inspects(clusters):
+            return
+        if self._drift:
+            self._drift.clean_up()
+        self._drift = DriftObserver(clusters, self._run.previous)
+        self._run.clean_ups.append(self._drift.clean_up)
+
     def _start_drift(self) -> None:
         """Ask the nodes for their drift while the resources are registered."""
         if self._may_connect and self._plan.clusters:
-            self._drift = DriftObserver(self.configuration.clusters, self._plan.previous)
-            self._run.clean_ups.append(self._drift.clean_up)
+            self._observe_drift(self.configuration.clusters)
             if self._run.invoked.line.is_whole_update and not self._can_skip_client_servers():
                 self._servers = PreviewLook(self._plan)
 
