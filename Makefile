@@ -98,7 +98,7 @@ checksums: ## add a release of etcd to the project's checksums: FROM= path or UR
 	@scripts/python
 	@.venv/bin/python -m dev.checksums '$(FROM)'
 
-bench: ## measure the durations of a cluster's changes; TRANSPORTS=1: of a create and a rolling change with each SSH transport; PREINSTALLED=1: of a create with etcd preinstalled and no backups; BUCKET=1: of a create with its state in a bucket 30 ms away; SERVERS=1: of an update without a change, also under Patroni; FLEET=30: of up to that many nodes, FLEET=3,30: of these alone; BACKUP=100, DEFRAG=1024: of a backup or a defragmentation, in MiB; INVENTORIES=1: of loading large inventories; COMMANDS=1: of each everyday command; SCOPES=1: of the status and a rollout under 100 scopes of Patroni; USERS=100: with that many users, and a tenth; AGAINST=0.7: beside that release or commit
+bench: ## measure the durations of a cluster's changes; TRANSPORTS=1: of a create and a rolling change with each SSH transport; PREINSTALLED=1: of a create with etcd preinstalled and no backups; BUCKET=1: of a create with its state in a bucket 30 ms away; SERVERS=1: of an update without a change, also under Patroni; FLEET=30: of up to that many nodes, FLEET=3,30: of these alone; BACKUP=100, DEFRAG=1024: of a backup or a defragmentation, in MiB; INVENTORIES=1: of loading large inventories; COMMANDS=1: of each everyday command, with its preview; SCOPES=1: of the status and a rollout under 100 scopes of Patroni; USERS=100: with that many users, and a tenth; AGAINST=0.7: beside that release or commit
 	@dev/bench/run
 
 walk: ## random edits and faults on a real cluster, for MINUTES=10; SEED= repeats the choices, REPLAY=walk.json a failed walk; PATRONI=1: under Patroni, with OpenSSH and sudo

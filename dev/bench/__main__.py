@@ -125,7 +125,7 @@ def _arguments() -> argparse.Namespace:
         "--commands",
         action="store_true",
         default=bool(os.environ.get("COMMANDS")),
-        help="instead, measure each everyday command against `pulumi stack export`",
+        help="instead, measure each everyday command, and previews and updates without a change",
     )
     parser.add_argument(
         "--scopes",

@@ -1,4 +1,4 @@
-"""The everyday commands of `etcd-cluster`, each against `pulumi stack export`."""
+"""The everyday commands of `etcd-cluster`, each against the command of Pulumi that it needs."""
 
 import itertools
 from collections.abc import Mapping, Sequence
@@ -8,7 +8,7 @@ from statistics import median
 
 from dev.bench.process import measure
 from dev.bench.site import SIZE, Site
-from dev.bench.table import Columns, Figures, spread, table
+from dev.bench.table import Columns, Figures, figures_table, spread, table
 from dev.bench.turns import in_turns
 from dev.clients.gateway import Access, Member
 from dev.clients.scopes import put_all
@@ -30,13 +30,15 @@ _COMMANDS: Mapping[str, Sequence[str]] = {
     "backup": (),
     "status": (),
     "preview": (),
-    "up": ("--yes", "--skip-preview"),
 }
 """Each command's arguments after the stack. Those before `backups` connect to no machine."""
 
+_BARE_UPDATE = "pulumi up --skip-preview"
+_UPDATES = ("pulumi preview", "pulumi up", "etcd-cluster up")
+
 
 def measure_commands(programs: Mapping[str, Site], runs: int) -> str:
-    """Return a table. Each program has a cluster, which is measured before and after it grows."""
+    """Return two tables. Each program has a cluster, measured before and after it grows."""
     sites = [*programs.values()]
     sites[0].fresh(SIZE * len(sites))
     turns = {name: partial(_time_all, site) for name, site in programs.items()}
@@ -59,6 +61,14 @@ def measure_commands(programs: Mapping[str, Site], runs: int) -> str:
 
 
 def as_text(columns: Columns) -> str:
+    """Return a table of the commands, and one of the previews and updates without a change."""
+    rows = [(_BARE_UPDATE, _BARE_UPDATE, "s")]
+    for name in _UPDATES:
+        rows += [(name, name, "s"), (f"  / {_BARE_UPDATE}", f"{name} / {_BARE_UPDATE}", "x")]
+    return f"{_compare_with_export(columns)}\n\n{figures_table('without a change', rows, columns)}"
+
+
+def _compare_with_export(columns: Columns) -> str:
     """Return each command's seconds, and their ratio to the export of the same run."""
 
     def cell(name: str, runs: Sequence[Figures]) -> str:
@@ -105,11 +115,30 @@ def write_keys(access: Access) -> None:
 
 
 def _time_all(site: Site) -> Figures:
-    figures = {}
-    for name, arguments in _COMMANDS.items():
-        site.settle()
-        figures[name] = measure(site.stack.started_action(name, last=arguments)).seconds
+    figures = {name: _time(site, name, *arguments) for name, arguments in _COMMANDS.items()}
     # All ratios of a run rest on this figure, so take it more than once.
     exports = [site.pulumi(*_EXPORT.split()).seconds for _ in range(3)]
     plain = site.pulumi(*_PLAIN_EXPORT.split()).seconds
-    return {_EXPORT: median(exports), _PLAIN_EXPORT: plain, **figures}
+    return {_EXPORT: median(exports), _PLAIN_EXPORT: plain, **figures, **_time_updates(site)}
+
+
+def _time_updates(site: Site) -> Figures:
+    """Time the previews and updates without a change.
+
+    Only plain Pulumi records hooks with the steps. So the first update after a switch between it
+    and `etcd-cluster` saves the state once for each step, and is not counted.
+    """
+    with site.restarting(0):
+        site.prepare()
+        figures = {
+            _BARE_UPDATE: site.up().seconds,
+            "pulumi preview": site.pulumi("preview").seconds,
+            "pulumi up": site.pulumi("up", "--yes").seconds,
+        }
+        _time(site, "up", "--yes", "--skip-preview")
+        return {**figures, "etcd-cluster up": _time(site, "up", "--yes")}
+
+
+def _time(site: Site, name: str, *arguments: str) -> float:
+    site.settle()
+    return measure(site.stack.started_action(name, last=arguments)).seconds

@@ -195,6 +195,18 @@ def test_each_command_is_compared_with_the_export_of_its_own_run():
     assert "outputs 3.0 s, 1.5 (1.0-3.0) x etcdctl" in text
 
 
+def test_each_update_is_compared_with_the_one_without_a_preview_in_its_own_run():
+    runs = [
+        defaultdict(lambda: 6.0, {"pulumi up --skip-preview": bare, "etcd-cluster up": 3 * bare})
+        for bare in (1, 2, 4)
+    ]
+    for run in runs:
+        run["pulumi preview"] = run["pulumi up"] = 6.0
+    text = words(commands.as_text({"small": runs}))
+    assert "pulumi up 6.0 s / pulumi up --skip-preview 3.0 (1.5-6.0) x" in text
+    assert text.endswith("etcd-cluster up 6.0 (3.0-12) s / pulumi up --skip-preview 3.0 x")
+
+
 def test_many_users_are_compared_with_a_tenth_of_them() -> None:
     few, many = (
         {"users": 10, "state": 500, "create": 4},
