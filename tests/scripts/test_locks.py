@@ -5,6 +5,7 @@ import os
 import signal
 import sys
 import uuid
+from pathlib import Path
 
 import pytest
 
@@ -17,6 +18,7 @@ PLAIN = "pulumi", "--non-interactive", "up", "--stack", "three", "--yes", "--ski
 COMMAND = sys.executable, "-m", "etcd_component"
 OURS = *COMMAND, "up", "--yes", "--skip-preview", "three"
 RECOVER = *COMMAND, "recover", "three"
+BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 CANCEL = "pulumi cancel --stack three"
 PROGRAM = """
 import os, pathlib, time
@@ -58,6 +60,13 @@ class Site:
 
     def is_locked(self):
         return any(self.locks.glob("*.json"))
+
+    def date_records_before_the_boot(self):
+        boot = BOOT_ID.read_text().strip()
+        records = [each for each in self.locks.iterdir() if boot in each.read_text()]
+        assert records
+        for each in records:
+            each.write_text(each.read_text().replace(boot, str(uuid.uuid4())))
 
     def with_new(self, *files):
         """Return the prefix of a command that sees new IDs in these files."""
@@ -110,10 +119,12 @@ def test_one_command_is_enough_after_our_update_was_killed_as_it_took_the_lock(s
 @pytest.mark.root
 @pytest.mark.parametrize("update", [PLAIN, OURS], ids=["plain", "ours"])
 def test_another_boot_is_proof_only_on_the_same_machine(site, update):
-    boot = "/proc/sys/kernel/random/boot_id"
     site.kill(*update)
-    assert CANCEL in site.run(*site.with_new(boot, "/etc/machine-id"), *RECOVER).text
-    assert "removed its lock" in site.run(*site.with_new(boot), *RECOVER).text
+    # A file over the boot ID is the sign of a container, whose twin may still run.
+    assert CANCEL in site.run(*site.with_new(BOOT_ID), *RECOVER).text
+    site.date_records_before_the_boot()
+    assert CANCEL in site.run(*site.with_new("/etc/machine-id"), *RECOVER).text
+    assert "removed its lock" in site.run(*RECOVER).text
     assert not [*site.locks.iterdir()]
 
 
