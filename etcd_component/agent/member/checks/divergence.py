@@ -97,9 +97,18 @@ def _compare_with_majority(instance: Instance) -> str:
         return ""
     voters = [member.peer_url for member in own.members if member.is_voter]
     others = [url for url in voters if url not in instance.peer_urls]
-    differences = for_each(lambda url: _difference(instance, url, own.cluster_id), others)
-    found = [text for text in differences if text]
-    if len(found) < quorum(len(voters)):
+
+    def compare(urls: list[str]) -> list[str]:
+        differences = for_each(lambda url: _difference(instance, url, own.cluster_id), urls)
+        return [text for text in differences if text]
+
+    # Each comparison makes two members read their whole database. So begin with the fewest peers of
+    # which one must differ if a quorum does, and ask the rest only after a difference.
+    needed = quorum(len(voters))
+    first = max(len(others) - needed + 1, 0)
+    if found := compare(others[:first]):
+        found += compare(others[first:])
+    if len(found) < needed:
         return ""
     return f"{found[0]}; a damaged database looks the same"
 

@@ -1,5 +1,6 @@
 """A member that is ahead of its quorum is told from one that is behind."""
 
+from itertools import product
 from types import SimpleNamespace
 
 import pytest
@@ -94,6 +95,32 @@ def test_a_member_that_serves_is_compared_with_the_majority(
 
     monkeypatch.setattr(divergence.EtcdClient, "history", hashed)
     assert bool(divergence.find_evidence(member, SimpleNamespace(is_active=True))) == differs
+
+
+@pytest.mark.parametrize(
+    ("voters", "needed", "asked_if_equal"),
+    [
+        ((1,), 1, 0),
+        ((1, 2), 2, 0),
+        ((1, 2, 3), 2, 1),
+        ((2, 3, 4), 2, 2),
+        ((1, 2, 3, 4), 3, 1),
+        ((1, 2, 3, 4, 5), 3, 2),
+    ],
+)
+def test_few_peers_are_asked_and_every_differing_quorum_is_found(
+    member, network, monkeypatch, voters, needed, asked_if_equal
+):
+    others, asked = [url(seq) for seq in voters if seq != 1], []
+    network[url(1)] = serving(FOUNDED, *voters)
+    databases.write_member(member.data / "member")
+    monkeypatch.setattr(divergence, "_difference", lambda _, at, __: asked.append(at) or texts[at])
+    for answers in product(("differs", ""), repeat=len(others)):
+        texts = dict(zip(others, answers, strict=True))
+        asked.clear()
+        found = divergence.find_evidence(member, SimpleNamespace(is_active=True))
+        assert bool(found) == (answers.count("differs") >= needed)
+    assert len(asked) == asked_if_equal  # In the last round, no peer differs.
 
 
 @pytest.mark.parametrize(("cluster_id", "is_found"), [(FOUNDED, True), (7, False)])
