@@ -21,7 +21,7 @@ from etcd_component.debug_log import children
 from etcd_component.debug_log.errors import ignoring, log_ignored
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import is_foreign
-from etcd_component.state.local import damage, files, locks, room
+from etcd_component.state.local import damage, files, room
 from etcd_component.state.local.last_copy import Keeper
 
 NOT_INSTALLED = "`pulumi` is not on PATH; install it: https://www.pulumi.com/docs/install/"
@@ -262,7 +262,7 @@ def _run(
         output = process.communicate(timeout=seconds)
         return subprocess.CompletedProcess(line, process.returncode, *output)
     if line[1:3] == ("stack", "import") and (found := files.locate(line[-2])) and found.state():
-        return _run_with_lock(line, stdin, seconds, locks.EngineWatch(found))
+        return _run_with_lock(line, stdin, seconds, found)
     return children.run(
         [*line],
         input=stdin,
@@ -275,9 +275,13 @@ def _run(
 
 
 def _run_with_lock(
-    line: tuple[str, ...], stdin: str, seconds: float, watch: locks.EngineWatch
+    line: tuple[str, ...], stdin: str, seconds: float, found: files.StackFiles
 ) -> subprocess.CompletedProcess[str]:
     """Run a command that locks a local stack, and record its process in case it is killed."""
+    # Import it only here, so that `read_ahead` need not wait for `psutil`.
+    from etcd_component.state.local import locks
+
+    watch = locks.EngineWatch(found)
     with (
         children.start(line, stdin=PIPE, stdout=PIPE, stderr=PIPE, text=True) as process,
         watch.watching(process),

@@ -98,7 +98,7 @@ def test_stored_values_need_one_early_export_and_no_planner(line, state):
     at_end, at_export = watched(line)
     assert not among(at_end, *PLANNER)
     assert among(at_end, "cli.commands", "state.decoding")
-    assert not among(at_export, "cli.commands", "state.decoding")
+    assert not among(at_export, "cli.commands", "state.decoding", "state.local.locks")
     assert calls() == ["stack"]
 
 
