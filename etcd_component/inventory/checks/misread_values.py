@@ -28,8 +28,9 @@ _REFERENCE: Final = re.compile(r"\$\{[A-Za-z_][\w .:/=?-]*\}|\$\([A-Za-z_][\w ./
 _INSTEAD_OF_SECRET: Final = re.compile(
     r"\$[A-Z][A-Z0-9]*(_[A-Z0-9]+)+|\$[a-z]+(_[a-z]+)+|%[A-Z_]{3,}%|__[A-Z_]{3,}__"
     r"|<[A-Za-z _-]{3,}>|(?i:change[ _-]?me)|vault:.*|AAABA[\w+/=]{20,}"
+    r"|.*(\{\{( [^{}]*|[A-Za-z_][\w.]* *([(|\[][^{}]*)?)\}\}|\{%[-+]? [^%]* [-+]?%\}).*"
 )
-"""A whole secret that may be a variable, a placeholder or ciphertext, but may also be real."""
+"""A whole secret that may be a variable, a placeholder, ciphertext or a template, or be real."""
 _SECRETS: Final = frozenset({*(each.name for each in DECLARED), *SECRET_SETTINGS, "access_key"})
 _NAMESPACE_AND_SCOPE: Final = 2
 _DECIMAL: Final = re.compile(r"[1-9][0-9]{17,}")

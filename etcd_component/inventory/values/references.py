@@ -18,7 +18,7 @@ _WHOLE: Final = re.compile(
             r"\$\{[A-Za-z_][\w .:/=?-]*\}|\$\([A-Za-z_][\w./-]*( .*)?\)",
             rf"\$(env:)?{_NAME}|%{_NAME}%|__{_NAME}__",
             # Templates.
-            r"\$?\{\{\.?[A-Za-z_][\w.-]*\}\}|#\{[A-Za-z_]\w*\}#?|<%=.*%>",
+            r"\$?\{\{ *\.?[A-Za-z_][\w.-]* *([(|\[].*)?\}\}|#\{[A-Za-z_]\w*\}#?|<%=.*%>",
             rf"<([A-Za-z]+[ _-])*{_WORD}([ _-][A-Za-z]+)*>",
             # Secret stores, and their ciphertext.
             r"((op|file|ref\+\w+)://|vault:\w+/|secretref:|arn:aws:secretsmanager:).*",

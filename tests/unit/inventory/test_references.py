@@ -31,6 +31,10 @@ from etcd_component.plan.access.unfilled_secrets import declared_passwords
         "{{ x }}",
         "{{x}}",
         "{{ lookup('env', 'X') }}",
+        "{{lookup('env','X')}}",
+        "{{vaulted|default('x')}}",
+        "{{ vaulted}}",
+        "{{vaulted['root'] }}",
         "{{ .Values.root }}",
         "a-{{ vaulted | trim }}",
         "%DCS_ROOT_PASSWORD%",
@@ -93,8 +97,9 @@ def load(variables, **settings):
 
 
 def test_the_setting_for_roots_password_may_have_braces():
-    (cluster,) = load({}, etcd_root_password=GENERATED).clusters
-    assert cluster.settings.root_password == GENERATED
+    loaded = load({}, etcd_root_password=GENERATED)
+    assert loaded.clusters[0].settings.root_password == GENERATED
+    assert not [each for each in loaded.warnings if "looks" in each]
 
 
 @pytest.mark.parametrize(
@@ -118,6 +123,10 @@ def test_a_password_with_braces_is_kept_by_the_advised_command(variables):
     assert GENERATED in declared_passwords(cluster).values()
 
 
-def test_the_warning_for_a_doubtful_password_says_that_it_may_stay():
-    (warning,) = (e for e in load({}, etcd_root_password="x7${q}Lm2!").warnings if "looks" in e)
+@pytest.mark.parametrize(
+    "text",
+    ["x7${q}Lm2!", "prod-{{pw}}", "{{a|trim}}-1", "{{ 'a' ~ b }}", "{% if a %}x{% endif %}"],
+)
+def test_the_warning_for_a_doubtful_password_says_that_it_may_stay(text):
+    (warning,) = (e for e in load({}, etcd_root_password=text).warnings if "looks" in e)
     assert "If that is intended, ignore this" in warning
