@@ -190,7 +190,9 @@ class Graph:
         for node in self.nodes.values():
             for child in node.children:
                 parents.setdefault(child, []).append(node.name)
-        pending = [ALL, UNGROUPED, *(node.name for host in hosts for node in self.listing[host])]
+        pending = [ALL]
+        for listing in (self.listing[host] for host in hosts):
+            pending += (node.name for node in (*listing, *self.direct_groups(listing)))
         found: dict[str, GraphNode] = {}
         while pending:
             if (name := pending.pop()) not in found:

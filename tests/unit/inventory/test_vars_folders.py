@@ -316,7 +316,9 @@ def test_an_invalid_file_with_the_login_of_a_member_or_server_is_refused(loaded,
         loaded({path: text}, WITH_SERVER)
 
 
-@pytest.mark.parametrize("path", ["group_vars/web.yml", "host_vars/10.10.30.10"])
+@pytest.mark.parametrize(
+    "path", ["group_vars/web.yml", "group_vars/ungrouped.yml", "host_vars/10.10.30.10"]
+)
 def test_an_invalid_file_with_the_login_of_another_machine_is_skipped(loaded, path):
     _, warnings = loaded({path: LOGIN + "a: b: c"}, WITH_SERVER)
     assert not [each for each in warnings if path in each]
