@@ -3,7 +3,6 @@
 import contextlib
 import sys
 import textwrap
-import time
 
 import pytest
 
@@ -155,15 +154,20 @@ def test_variables_of_other_programs_only_count_as_expanded_values(tmp_path):
     assert yaml_nodes.MAX_EXPANDED - budget.expanded > 400
 
 
-def test_too_many_values_of_other_programs_are_refused_soon_and_not_for_one_alias(tmp_path):
+def test_parsing_stops_at_too_many_values_of_other_programs_and_blames_no_alias(
+    tmp_path, monkeypatch
+):
+    monkeypatch.setattr(inventory, "Budget", lambda: yaml_nodes.Budget(expanded=1000))
     line = "  - { name: user0 ,password: pw0 ,pgbouncer: true ,roles: [ reader ] }\n"
-    users = "pg_users:\n" + line * 105_000
+    users = "pg_users:\n" + line * 200
     text = f"{ONE}all:\n  vars:\n    pg_a: [&a 1, *a]\n{textwrap.indent(users, '    ')}"
-    start = time.process_time()
+    file = write(tmp_path, {FILE: text})
     with pytest.raises(InvalidInventory, match="into files of their own in group_vars") as refused:
-        load(write(tmp_path, {FILE: text}))
-    assert time.process_time() - start < 10
+        load(file)
     assert "alias" not in str(refused.value).replace(str(tmp_path), "")
+    work = executed_lines(file)
+    longer = text + textwrap.indent(line, "    ") * 2000
+    assert executed_lines(write(tmp_path, {FILE: longer})) < 1.5 * work
     assert load(write(tmp_path, {FILE: ONE, "group_vars/all/pg.yml": users})).clusters
 
 
