@@ -200,7 +200,9 @@ def _record_engine(invoked: Invocation) -> None:
 def _keep_whole_state(run: EngineRun) -> None:
     found = last_whole_state.find_files(_full_stack_name(), run.invoked, is_inline=is_inline())
     run.state_files = found
-    if found and not pulumi.runtime.is_dry_run():
+    if not found:
+        last_whole_state.warn_of_unknown_backend(run.invoked, is_inline=is_inline())
+    elif not pulumi.runtime.is_dry_run():
         run.copy_guard = last_whole_state.CopyGuard(found, stack_name())
 
 

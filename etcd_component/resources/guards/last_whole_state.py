@@ -24,15 +24,31 @@ from etcd_component.state.local.last_copy import CutOffError, Keeper
 
 def find_files(stack: str, invoked: Invocation, *, is_inline: bool) -> StackFiles | None:
     """Return the files of the stack with this full name; None unless its state is a local file."""
-    # An inline program lacks the variables of its workspace, and any other has its own `PWD`.
-    variables = invoked.variables(files.VARIABLES if is_inline else {"PWD"})
-    if not is_inline:
-        variables = {**os.environ, **(variables or {})}
-    directory = Path(os.path.realpath(invoked.directory))
+    directory, variables = _workspace(invoked, is_inline=is_inline)
     with sdk.as_run_error():
         found = files.locate(stack, directory, os.environ if variables is None else variables)
     # If the variables are unknown, only the engine's lock shows that this is its backend.
     return found if found and found.state() and (variables is not None or found.locks()) else None
+
+
+def warn_of_unknown_backend(invoked: Invocation, *, is_inline: bool) -> None:
+    """Warn if `find_files` cannot tell whether the state is a local file."""
+    directory, variables = _workspace(invoked, is_inline=is_inline)
+    if files.is_backend_unknown(directory, os.environ if variables is None else variables):
+        display.warn(
+            "Pulumi's credentials are encrypted, and Pulumi did not name its backend when asked"
+            " without a terminal. So a state in a directory gets no copy, and a full disk can"
+            " destroy it. Set PULUMI_BACKEND_URL to the backend's URL"
+        )
+
+
+def _workspace(invoked: Invocation, *, is_inline: bool) -> tuple[Path, dict[str, str] | None]:
+    """Return the engine's working directory and its variables, which may be unknown."""
+    # An inline program lacks the variables of its workspace, and any other has its own `PWD`.
+    variables = invoked.variables(files.VARIABLES if is_inline else {"PWD"})
+    if not is_inline:
+        variables = {**os.environ, **(variables or {})}
+    return Path(os.path.realpath(invoked.directory)), variables
 
 
 class CopyGuard:

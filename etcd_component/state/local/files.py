@@ -109,6 +109,17 @@ def read_login_backend(
 ) -> str:
     """Return the backend of `pulumi login`, or an empty string. Arguments are as for `locate`."""
     start = paths.as_in_shell(start or Path.cwd(), environment)
+    return _login_backend(environment, start) or ""
+
+
+def is_backend_unknown(start: Path, environment: Mapping[str, str]) -> bool:
+    """Return whether only encrypted credentials name the backend, and Pulumi does not tell it."""
+    start = paths.as_in_shell(start, environment)
+    url = backend_url(paths.project_settings(start), environment, start)
+    return not url and _login_backend(environment, start) is None
+
+
+def _login_backend(environment: Mapping[str, str], start: Path) -> str | None:
     home = environment.get("PULUMI_HOME") or str(_home() / ".pulumi")
     folder = environment.get("PULUMI_CREDENTIALS_PATH") or home
     with ignoring(OSError, ValueError, KeyError, TypeError):
@@ -120,15 +131,15 @@ def read_login_backend(
 
 
 @lru_cache(maxsize=1)
-def _ask_for_backend(_encrypted: bytes, folder: str, home: str, start: Path) -> str:
+def _ask_for_backend(_encrypted: bytes, folder: str, home: str, start: Path) -> str | None:
     """Ask Pulumi, which alone can decrypt its credentials. Each login changes the first argument.
 
-    Without a terminal and a token, `pulumi whoami` cannot begin a login.
+    Without a terminal and a token, `pulumi whoami` cannot begin a login. None if it fails.
     """
     variables = {**os.environ, "PULUMI_CREDENTIALS_PATH": folder, "PULUMI_HOME": home}
     for name in ("PULUMI_ACCESS_TOKEN", "PULUMI_BACKEND_URL", "PULUMI_CONSOLE_DOMAIN"):
         variables.pop(name, None)
-    with ignoring(OSError, subprocess.SubprocessError, ValueError, KeyError):
+    with ignoring(OSError, subprocess.SubprocessError, ValueError, KeyError, TypeError):
         answer = children.run(
             ["pulumi", "whoami", "--json", "--non-interactive"],
             stdin=subprocess.DEVNULL,
@@ -140,7 +151,7 @@ def _ask_for_backend(_encrypted: bytes, folder: str, home: str, start: Path) -> 
         )
         # For Pulumi Cloud, the answer is the address of the console instead of the backend's.
         return re.sub(r"^(https?://)app\.([^/]*).*", r"\1api.\2", json.loads(answer.stdout)["url"])
-    return ""
+    return None
 
 
 def backend_url(

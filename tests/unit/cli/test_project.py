@@ -3,6 +3,7 @@
 import json
 import os
 import pwd
+from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
@@ -10,6 +11,9 @@ import pytest
 from etcd_component.cli import project
 from etcd_component.cli.commands import completion
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.observe.pulumi_arguments import Invocation
+from etcd_component.resources.engine import run
+from etcd_component.resources.messages import display
 from etcd_component.ssh.workstation import paths
 
 
@@ -57,6 +61,23 @@ def test_pulumi_is_asked_once_for_an_encrypted_login_and_cannot_log_in(whoami, l
     calls = whoami(line)
     assert project.backend_url() == project.backend_url() == url
     assert calls.read_text() == "whoami --json --non-interactive\n"
+
+
+@pytest.mark.parametrize(
+    ("line", "is_encrypted", "count"),
+    [("exit 255", True, 1), ("""echo '{"url": "s3://a"}'""", True, 0), ("exit 255", False, 0)],
+)
+def test_a_program_warns_if_pulumi_does_not_name_the_backend(
+    whoami, monkeypatch, line, is_encrypted, count
+):
+    whoami(line)
+    if not is_encrypted:
+        Path("credentials.json").unlink()
+    warnings = []
+    monkeypatch.setattr(display, "warn", warnings.append)
+    monkeypatch.setattr(run, "_full_stack_name", lambda: "organization/etcd/prod")
+    run._keep_whole_state(SimpleNamespace(invoked=Invocation()))
+    assert ["gets no copy" in each for each in warnings] == [True] * count
 
 
 def test_pulumi_is_not_asked_without_need(whoami, tmp_path):
