@@ -16,6 +16,14 @@ FAULTS: Final = {
         " permission checks (CVE-2026-33343)."
     ),
     versions.reads_beyond_permission: "**A user can read all keys that sort after its own.**",
+    versions.skips_checks_under_alarm: (
+        "Once `NOSPACE` or `CORRUPT` is raised, changes skip the permission checks, so that **any"
+        " user can turn authentication off**."
+    ),
+    versions.keeps_idle_handshakes: (
+        "Anybody who reaches a TLS port, even without a certificate, can exhaust the member's"
+        " memory with idle connections (CVE-2026-73500)."
+    ),
     versions.leaks_watch_events: (
         "A user who may read one key can watch all later keys (GHSA-xg4h-6gfc-h4m8)."
     ),
@@ -41,6 +49,9 @@ FAULTS: Final = {
     versions.defragments_without_flush: (
         "**A power cut after `etcdctl defrag` can lose later writes**, unless you run `sync`."
         " `etcd-cluster defrag` and the timer flush the new file."
+    ),
+    versions.overlooks_silent_peer: (
+        "A stream between two members can take minutes to notice that the other end is silent."
     ),
 }
 

@@ -41,12 +41,15 @@ class Minor(NamedTuple):
     # `versions` describes. It is the release .0 if this minor version never had the fault.
     skips_checks_in_nested_transactions_before: str
     skips_checks_in_transaction_writes_before: str
+    skips_checks_under_alarm_before: str
     leaks_watch_events_before: str
     reads_beyond_permission_before: str
     forgets_learner_in_update_before: str
     defragments_unsafely_before: str
     defragments_without_flush_before: str
     lists_members_without_login_before: str
+    keeps_idle_handshakes_before: str
+    overlooks_silent_peer_before: str
 
     # Each field has the first and the last release with the fault that the function of the same
     # name in `versions` describes; None if no release is affected.
@@ -140,12 +143,15 @@ SUPPORTED = index_by_name(
         adoptable_from="3.5.11",
         skips_checks_in_nested_transactions_before="3.5.28",
         skips_checks_in_transaction_writes_before="3.5.30",
+        skips_checks_under_alarm_before="3.5.36",
         leaks_watch_events_before="3.5.33",
         reads_beyond_permission_before="3.5.37",
         forgets_learner_in_update_before="3.5.31",
         defragments_unsafely_before="3.5.23",
         defragments_without_flush_before="3.5.37",
         lists_members_without_login_before="3.5.28",
+        keeps_idle_handshakes_before="3.5.33",
+        overlooks_silent_peer_before="3.5.37",
         lists_members_for_root_only=("3.5.28", "3.5.28"),
         reports_status_to_root_only=("3.5.28", "3.5.31"),
         feature_gates=(),
@@ -167,12 +173,15 @@ SUPPORTED = index_by_name(
         adoptable_from="3.6.0",
         skips_checks_in_nested_transactions_before="3.6.9",
         skips_checks_in_transaction_writes_before="3.6.11",
+        skips_checks_under_alarm_before="3.6.0",
         leaks_watch_events_before="3.6.14",
         reads_beyond_permission_before="3.6.18",
         forgets_learner_in_update_before="3.6.12",
         defragments_unsafely_before="3.6.5",
         defragments_without_flush_before="3.6.18",
         lists_members_without_login_before="3.6.9",
+        keeps_idle_handshakes_before="3.6.14",
+        overlooks_silent_peer_before="3.6.18",
         lists_members_for_root_only=("3.6.9", "3.6.9"),
         reports_status_to_root_only=("3.6.0", "3.6.11"),
         feature_gates=(
@@ -202,6 +211,7 @@ SUPPORTED = index_by_name(
         adoptable_from="3.7.0",
         skips_checks_in_nested_transactions_before="3.7.0",
         skips_checks_in_transaction_writes_before="3.7.0",
+        skips_checks_under_alarm_before="3.7.0",
         leaks_watch_events_before="3.7.1",
         # 3.7.5 has the fix too, but no release of 3.7 is affected: its decoder drops an empty range
         # end.
@@ -210,6 +220,8 @@ SUPPORTED = index_by_name(
         defragments_unsafely_before="3.7.0",
         defragments_without_flush_before="3.7.5",
         lists_members_without_login_before="3.7.0",
+        keeps_idle_handshakes_before="3.7.1",
+        overlooks_silent_peer_before="3.7.5",
         lists_members_for_root_only=None,
         reports_status_to_root_only=None,
         feature_gates=(

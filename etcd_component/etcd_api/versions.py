@@ -33,6 +33,7 @@ def first_secure(minor: str) -> str:
     fixes = (
         record.skips_checks_in_nested_transactions_before,
         record.skips_checks_in_transaction_writes_before,
+        record.skips_checks_under_alarm_before,
         record.reads_beyond_permission_before,
         record.leaks_watch_events_before,
         record.lists_members_without_login_before,
@@ -56,6 +57,14 @@ def skips_checks_in_nested_transactions(version: str) -> bool:
 def skips_checks_in_transaction_writes(version: str) -> bool:
     """Return whether a write in a transaction may get the former value, or attach any lease."""
     return _is_before(version, lambda minor: minor.skips_checks_in_transaction_writes_before)
+
+
+def skips_checks_under_alarm(version: str) -> bool:
+    """Return whether a member stops checking the permissions of changes once an alarm is raised.
+
+    Source: https://github.com/etcd-io/etcd/pull/22386
+    """
+    return _is_before(version, lambda minor: minor.skips_checks_under_alarm_before)
 
 
 def leaks_watch_events(version: str) -> bool:
@@ -118,6 +127,22 @@ def defragments_without_flush(version: str) -> bool:
     Source: `defrag` in etcd's `backend/backend.go`, which does not sync the directory.
     """
     return _is_before(version, lambda minor: minor.defragments_without_flush_before)
+
+
+def keeps_idle_handshakes(version: str) -> bool:
+    """Return whether a TLS handshake has no time limit, so that idle ones can fill the memory.
+
+    Source: CVE-2026-73500
+    """
+    return _is_before(version, lambda minor: minor.keeps_idle_handshakes_before)
+
+
+def overlooks_silent_peer(version: str) -> bool:
+    """Return whether the streams between members lack their timeouts for reads and writes.
+
+    Source: https://github.com/etcd-io/etcd/pull/23079
+    """
+    return _is_before(version, lambda minor: minor.overlooks_silent_peer_before)
 
 
 def alarm_names_corrupt_member(version: str) -> bool:

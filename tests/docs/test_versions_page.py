@@ -4,6 +4,7 @@ from pathlib import Path
 
 from dev.reference.faults_page import FAULTS, affected
 from etcd_component.etcd_api import minors, versions
+from etcd_component.model import releases
 
 
 def test_the_steps_link_to_the_releases_of_patroni_that_work():
@@ -19,6 +20,20 @@ def test_the_table_of_faults_names_only_supported_releases_that_have_them():
         "3.6.0 to 3.6.17",
         "3.7.0 to 3.7.4",
     ]
+
+
+def test_the_table_has_the_faults_of_alarms_handshakes_and_peer_streams():
+    rows = {text: ", ".join(affected(fault)) for fault, text in FAULTS.items()}
+    expected = {
+        "`NOSPACE`": "3.5.26 to 3.5.35",
+        "CVE-2026-73500": "3.5.26 to 3.5.32, 3.6.0 to 3.6.13, 3.7.0",
+        "silent": "3.5.26 to 3.5.36, 3.6.0 to 3.6.17, 3.7.0 to 3.7.4",
+    }
+    assert {word: rows[text] for word in expected for text in rows if word in text} == expected
+
+
+def test_the_default_release_has_only_the_last_two_faults():
+    assert [fault for fault in FAULTS if fault(releases.default())] == [*FAULTS][-2:]
 
 
 def test_each_fault_of_the_records_is_in_the_table():
