@@ -15,6 +15,7 @@ _RETRIES = ((3, 3, 10), (4, 0, 9), (4, 1, 3))
 
 `advice.clients.FIXED_PATRONI` names these releases in messages.
 """
+_READS_LONE_LOGIN = ((4, 0, 12), (4, 1, 6))
 _MARGIN = 1.2
 
 
@@ -34,10 +35,10 @@ def survives_a_stalled_leader(patroni: str) -> bool | None:
 def reads_any_login_variable(patroni: str) -> bool | None:
     """Return whether a release always obeys PATRONI_ETCD3_USERNAME and _PASSWORD; None if unknown.
 
-    Before 4.1.6, Patroni ignores these variables if they are empty, or if no other PATRONI_ETCD3_
+    Earlier releases ignore these variables if they are empty, or if no other PATRONI_ETCD3_
     variable is set.
     """
-    return _has_fix(patroni, ((4, 1, 6),))
+    return _has_fix(patroni, _READS_LONE_LOGIN)
 
 
 def _has_fix(patroni: str, firsts: tuple[_Release, ...]) -> bool | None:

@@ -138,7 +138,10 @@ def test_a_key_that_its_owner_cannot_read_is_written_again(server, etcd):
     assert key.stat().st_mode & 0o777 == 0o600
 
 
-@pytest.mark.parametrize(("release", "is_rejected"), [("4.1.5", False), ("4.1.6", True)])
+@pytest.mark.parametrize(
+    ("release", "is_rejected"),
+    [("4.0.11", False), ("4.0.12", True), ("4.1.5", False), ("4.1.6", True), ("5.0.0", True)],
+)
 def test_the_release_decides_whether_a_lone_variable_counts(server, etcd, release, is_rejected):
     server.one_file(bundle := etcd.bundle(), PATRONI_ETCD3_PASSWORD="secret-wrong")
     server.start()
