@@ -21,7 +21,7 @@ from pathlib import Path
 from dev.clients.patroni_layouts import DIRECTORY, LAYOUTS, Layout
 from dev.lab import Lab
 from dev.lab.errors import LabError
-from dev.lab.postgres import older_patroni, older_urllib3
+from dev.lab.postgres import older_urllib3, other_patroni
 from dev.nodes.inspection import shell
 from dev.waiting import eventually
 from etcd_component.advice.database_servers import FIND_CONFIGURATION
@@ -175,11 +175,15 @@ class Pair:
                 stdin=address,
             )
 
-    def install_older_patroni(self) -> None:
-        """Put it in the place of the lab's, which `install_newest_patroni` brings back."""
-        self.run_on_both("mv /opt/patroni/patroni /opt/patroni/newest")
+    def install_patroni(self, release: str) -> None:
+        """Put a release in the place of the lab's, which `install_locked_patroni` brings back."""
+        self.run_on_both("mv /opt/patroni/patroni /opt/patroni/locked")
         for number in self.numbers:
-            self._copy(older_patroni() / "patroni", number, "/opt/patroni/patroni")
+            self._copy(other_patroni(release) / "patroni", number, "/opt/patroni/patroni")
+        printed = self.run_on_both(
+            "python3 -m compileall -q /opt/patroni/patroni; patroni --version"
+        )
+        assert {*printed} == {f"patroni {release}"}, printed
 
     def install_older_urllib3(self) -> None:
         """Replace the urllib3 of Patroni, which loads it at its next start."""
@@ -187,9 +191,9 @@ class Pair:
         for number in self.numbers:
             self._copy(older_urllib3() / "urllib3", number, "/opt/patroni/urllib3")
 
-    def install_newest_patroni(self) -> None:
-        """Bring the lab's Patroni back. The older one runs until it is restarted."""
-        self.run_on_both("cd /opt/patroni && mv patroni older && mv newest patroni")
+    def install_locked_patroni(self) -> None:
+        """Bring the lab's Patroni back. The other one runs until it is restarted."""
+        self.run_on_both("cd /opt/patroni && mv patroni other && mv locked patroni")
 
     def restart_patroni(self, name: str) -> None:
         """Restart it on a node, and wait until it has reached etcd."""

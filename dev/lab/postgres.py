@@ -20,12 +20,15 @@ _CHECKOUT = Path(__file__).parents[2]
 _PYTHON = "3.11"
 """Debian bookworm's, for which Patroni and what it needs are fetched."""
 
-_OLDER_PATRONI = (
-    "patroni==4.1.0"
-    " --hash=sha256:35c31431bc83b58b9b45426ed08daf06cdf20b5ea1e721daaae49ab4aeff841f"
-    " --hash=sha256:c59286911f3099a66ef11e78216505100228caca2d53088b7199fe063bca0587"
-)
+OLDER_PATRONI = "4.1.0"
 """The last release that lists members and renews leases without a login."""
+PATRONI_5 = "5.0.0"
+
+_WHEELS = {
+    OLDER_PATRONI: "c59286911f3099a66ef11e78216505100228caca2d53088b7199fe063bca0587",
+    PATRONI_5: "89a81cbf50b0d291b4ecbc29146ed4dc0ba45a2ccdc9a849ae2c4a5fb56d5fc9",
+}
+"""The checksums of the releases that a test can install instead of the one in the lock file."""
 
 _OLDER_URLLIB3 = (
     "urllib3==1.25.11"
@@ -93,12 +96,12 @@ def layers(say: Callable[[str], None]) -> tuple[Path, ...]:
     return cache.cached(f"lab-base/postgres-{key}", build) / "upper", below
 
 
-def older_patroni() -> Path:
-    """Return a directory with the package of an older Patroni, without what it depends on.
+def other_patroni(release: str) -> Path:
+    """Return a directory with the package of another Patroni, without what it depends on.
 
     Raises LabError when it cannot be fetched.
     """
-    return _cached_patroni(_OLDER_PATRONI)
+    return _cached_patroni(f"patroni=={release} --hash=sha256:{_WHEELS[release]}")
 
 
 def older_urllib3() -> Path:

@@ -134,8 +134,11 @@ class Drills:
         self._saved: Saved | None = None
 
     @contextmanager
-    def start(self, log: Path) -> Iterator[Drill]:
-        """Start a new database on the saved cluster. At the end, all commands are in `log`."""
+    def start(self, log: Path, release: str = "") -> Iterator[Drill]:
+        """Start a new database on the saved cluster. At the end, all commands are in `log`.
+
+        `release` replaces the lab's Patroni for this drill.
+        """
         scene, pair = self.scene, self._pair
         scene.log = []
         try:
@@ -143,6 +146,8 @@ class Drills:
             scene.put_back(self._saved)
             scene.machines.start(SERVERS)
             scene.settle()
+            if release:
+                pair.install_patroni(release)
             pair.start_patroni()
             drill = Drill(scene, pair)
             try:

@@ -158,3 +158,10 @@ DISASTERS = (
     primary_gone_in_a_half_done_rollout,
     power_outage_with_patroni_disabled,
 )
+WITH_PATRONI_5 = (
+    primary_gone,
+    power_outage_in_a_pause,
+    power_outage_with_a_stale_former_primary,
+    restore_while_the_primary_is_off,
+)
+"""Those whose Fixes depend most on how Patroni elects, with or without a pause or a hold."""

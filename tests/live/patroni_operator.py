@@ -110,7 +110,7 @@ class Operator:
             "copy them there": self._copy_files,
             "install its current files, as `[^`]+`": self.renew_files,
             "vip-manager needs its current files too[^;]+the Leader": self.renew_vip_manager,
-            "update Patroni to": self.pair.install_newest_patroni,
+            "update Patroni to": self.pair.install_locked_patroni,
             "When `patronictl list` shows every member and the Leader": self._await_members,
             r"`(patronictl [^`]+)` until it prints (\w+)": self._repeat,
             "`(patronictl [^`]+)`": self._on_one,

@@ -13,6 +13,7 @@ from dev.clients.patroni_layouts import DIRECTORY
 from dev.clients.rows import writing_rows
 from dev.driver.stack import Stack
 from dev.lab import Lab
+from dev.lab.postgres import PATRONI_5
 from tests.live.conftest import inventory
 
 CLIENTS = {
@@ -21,12 +22,19 @@ CLIENTS = {
 }
 KEY = "/pg/main/leader"
 
+with_patroni_5 = pytest.mark.parametrize("pair", [PATRONI_5], indirect=True)
+with_patroni_4_and_5 = pytest.mark.parametrize(
+    "pair", [pytest.param("", id="locked", marks=pytest.mark.slow), PATRONI_5], indirect=True
+)
+
 
 @pytest.fixture
-def pair(nodes: Lab) -> Iterator[Pair]:
+def pair(nodes: Lab, request: pytest.FixtureRequest) -> Iterator[Pair]:
     """Two more nodes with PostgreSQL, Patroni and vip-manager, not yet configured."""
     try:
         nodes.up_with_postgres(*NUMBERS)
+        if release := getattr(request, "param", ""):
+            Pair(nodes).install_patroni(release)
         yield Pair(nodes)
     finally:
         for number in NUMBERS:

@@ -2,6 +2,7 @@
 
 import pytest
 
+from dev.lab.postgres import PATRONI_5
 from dev.pairs import messages
 from dev.pairs.drill import Drills
 from dev.walk.damage import number_of
@@ -21,15 +22,22 @@ def drills(lab_of_file, tmp_path_factory):
 
 
 @pytest.fixture
-def drill(drills, tmp_path):
+def drill(drills, tmp_path, request):
     log = tmp_path / "commands.log"
     print(f"see {log}")
-    with drills.start(log) as drill:
+    with drills.start(log, getattr(request, "param", "")) as drill:
         yield drill
 
 
 @pytest.mark.parametrize("disaster", disasters.DISASTERS, ids=lambda each: each.__name__)
 def test_fixes_end_the_disaster(drill, disaster):
+    disaster(drill)
+    print(f"{drill.recover()} Fixes")
+
+
+@pytest.mark.parametrize("drill", [PATRONI_5], indirect=True)
+@pytest.mark.parametrize("disaster", disasters.WITH_PATRONI_5, ids=lambda each: each.__name__)
+def test_fixes_end_it_with_patroni_5(drill, disaster):
     disaster(drill)
     print(f"{drill.recover()} Fixes")
 

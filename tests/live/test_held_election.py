@@ -14,7 +14,14 @@ from dev.clients.patroni_layouts import DIRECTORY
 from dev.nodes.inspection import FIRST, shell
 from tests.live.data import keys
 from tests.live.hosts import names, write_hosts
-from tests.live.patroni_pair import CLIENTS, KEY, leader_and_replica, pair, same_primary
+from tests.live.patroni_pair import (
+    CLIENTS,
+    KEY,
+    leader_and_replica,
+    pair,
+    same_primary,
+    with_patroni_4_and_5,
+)
 from tests.live.status import read_status, type_in
 
 pytestmark = pytest.mark.feature("patroni", "restore")
@@ -136,6 +143,7 @@ def assert_no_row_is_lost(pair, client, primary, replica):
     )
 
 
+@with_patroni_4_and_5
 def test_no_replica_wins_over_a_demoted_primary_on_a_new_machine(
     pair, nodes, start_etcd, connect, tmp_path
 ):

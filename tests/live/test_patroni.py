@@ -11,6 +11,7 @@ from dev.clients.etcdctl import EtcdctlClient
 from dev.clients.patroni import SHORT_TIMES, Pair
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.lab.postgres import OLDER_PATRONI
 from dev.lab.releases import DEFAULT, OLDEST, PREVIOUS
 from dev.nodes.inspection import processes
 from tests.live.conftest import Connect, inventory
@@ -116,7 +117,7 @@ def test_an_older_patroni_keeps_its_primary_if_the_advice_is_followed(
     stack = project.stack(inventory(nodes, 3, etcd_version=OLDEST, etcd_clients=CLIENTS))
     assert "but first update any Patroni that logs in to 4.1.3" in stack.up().text
     install_client_files(stack, pair, "pg-main", tmp_path)
-    pair.install_older_patroni()
+    pair.install_patroni(OLDER_PATRONI)
     pair.start(**SHORT_TIMES)
     operator = Operator(stack, pair, connect, tmp_path)
     assert "4.1.0" in pair.patronictl("version")
@@ -139,7 +140,7 @@ def test_an_older_patroni_keeps_its_primary_if_the_advice_is_followed(
 def list_with_older_patroni(pair: Pair) -> str:
     """What `patronictl list` of the former release prints; it tries for ever if it fails."""
     script = (
-        "mkdir -p /opt/older && ln -sfn /opt/patroni/older /opt/older/patroni"
+        "mkdir -p /opt/older && ln -sfn /opt/patroni/other /opt/older/patroni"
         " && PYTHONPATH=/opt/older:/opt/patroni timeout 15"
         " python3 /opt/patroni/bin/patronictl -c /etc/patroni list 2>&1 || :"
     )
