@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from dev.lab.postgres import locked_patroni
+from dev.lab.postgres import PATRONI_5, locked_patroni, other_patroni
 from etcd_component.guest.patroni import patroni_defects
 from etcd_component.guest.programs import configuration
 from etcd_component.guest.programs.installations import Installation
@@ -73,6 +73,7 @@ VARIABLES = {
     "ETCD3_SRV_DOMAIN": ["s.test"],
     "etcd3_password": ["small"],
 }
+DATABASES = ("[d]", "[d, e]", "[]", "d", "d, e", "[1]", "- d", "[broken", "", "~")
 EMPTY = ("''", "' '", "{}", "[]", "0", "off", "~")
 DELIVERED = (
     "etcd3: {hosts: ['m.test:1'], protocol: https, cacert: /a, cert: /b, key: /c,"
@@ -83,6 +84,11 @@ DELIVERED = (
 @pytest.fixture
 def chance():
     return random.Random(os.environ.get("SEED", "0"))
+
+
+@pytest.fixture(params=["locked", PATRONI_5])
+def release(request):
+    return request.param
 
 
 def some(chance, choices, most):
@@ -103,9 +109,13 @@ def random_text(chance):
     )
 
 
-def patronis(cases):
+def patronis(cases, release):
     argv = [sys.executable, "-P", Path(__file__).with_name("patroni_loader.py")]
-    environment = {"PYTHONPATH": str(locked_patroni()), "PYTHONUTF8": "1"}
+    other = [] if release == "locked" else [other_patroni(release)]
+    environment = {
+        "PYTHONPATH": os.pathsep.join(map(str, [*other, locked_patroni()])),
+        "PYTHONUTF8": "1",
+    }
     output = subprocess.check_output(
         argv, input=json.dumps(cases, default=str), env=environment, text=True
     )
@@ -128,7 +138,7 @@ def ours(path, environment, release):
     }
 
 
-def test_files_directories_and_variables_are_read_alike(chance, tmp_path):
+def test_files_directories_and_variables_are_read_alike(chance, release, tmp_path):
     cases = []
     for number in range(CASES):
         (folder := tmp_path / str(number)).mkdir()
@@ -137,7 +147,7 @@ def test_files_directories_and_variables_are_read_alike(chance, tmp_path):
         variables = {f"PATRONI_{key}": value for key, value in some(chance, VARIABLES, 3)}
         variables["PATRONI_CONFIGURATION"] = random_text(chance)
         cases.append((folder / chance.choice(["", "", "b.yml", "b.yml", "missing"]), variables))
-    readings = patronis(cases)
+    readings = patronis(cases, release)
     assert sum("urls" in each for each in readings) > CASES / 2, readings
     for case, reading in zip(cases, readings, strict=True):
         if "error" not in reading:
@@ -149,7 +159,27 @@ def test_files_directories_and_variables_are_read_alike(chance, tmp_path):
             assert is_reported or found.dcs != "etcd3", (reading, found.values)
 
 
-def test_names_are_reported_exactly_if_patroni_cannot_start_with_them(tmp_path):
+def test_the_citus_group_is_that_of_patroni_5_unless_a_defect_is_reported(tmp_path):
+    cases = []
+    for own in ("{}", "{group: 1}", "{group: 1, database: d}", "{group: 1, database: ~}"):
+        for value in DATABASES:
+            in_file = f"citus:\n  <<: {own}\n  databases:\n    {value}\n"
+            variables = {"PATRONI_CITUS_DATABASES": value}
+            for text, environment in ((in_file, {}), (f"citus: {own}\n", variables)):
+                if "broken" not in text:
+                    file = tmp_path / f"{len(cases)}.yml"
+                    file.write_text(f"{BASE}{text}etcd3: {{host: h.test}}\n")
+                    cases.append((file, environment))
+    readings = patronis(cases, PATRONI_5)
+    assert {each["keys"] for each in readings} == {"/service/main/", "/service/main/1/"}
+    for case, reading, older in zip(cases, readings, patronis(cases, "locked"), strict=True):
+        found = read(*case)
+        is_reported = bool(patroni_defects.describe_first(found, "/service/"))
+        assert found.keys == (older if is_reported else reading)["keys"], found.values
+        assert is_reported == (found.keys != reading["keys"]), found.values
+
+
+def test_names_are_reported_exactly_if_patroni_cannot_start_with_them(release, tmp_path):
     cases = []
     for key in ("scope", "namespace", "name"):
         for value in ("text", "15", "1.5", "on", "2020-01-01", "[a]", "'15'", "", *EMPTY):
@@ -158,21 +188,21 @@ def test_names_are_reported_exactly_if_patroni_cannot_start_with_them(tmp_path):
                 text = f"{others}postgresql: {{}}\netcd3:\n  host: h.test\n{indent}{key}: {value}\n"
                 (file := tmp_path / f"{len(cases)}.yml").write_text(text)
                 cases.append((file, {}))
-    for case, reading in zip(cases, patronis(cases), strict=True):
+    for case, reading in zip(cases, patronis(cases, release), strict=True):
         found = read(*case)
         assert bool(patroni_defects.describe_first(found, "/pg/")) == ("error" in reading), (
             found.texts
         )
 
 
-def test_patroni_finds_the_delivered_settings_in_an_edited_file(chance, tmp_path):
+def test_patroni_finds_the_delivered_settings_in_an_edited_file(chance, release, tmp_path):
     files = [tmp_path / f"{number}.yml" for number in range(CASES // 3)]
     for file in files:
         before = random_text(chance)
         after = texts.with_settings(texts.PATRONI_FILE, before, DELIVERED, repr(before))
         assert {*re.findall(r"# note \d+", after)} == {*re.findall(r"# note \d+", before)}
         file.write_bytes(after.encode())
-    for file, reading in zip(files, patronis([(file, {}) for file in files]), strict=True):
+    for file, reading in zip(files, patronis([(file, {}) for file in files], release), strict=True):
         if reading.get("dcs") not in {"consul", "etcd"}:
             found = [reading.get(key) for key in ("urls", "paths", "login")]
             assert found == [["https://m.test:1"], ["/a", "/b", "/c"], ["u", "p"]], (file, reading)

@@ -17,6 +17,7 @@ def describe_first(found: ProgramConfiguration, keys: str) -> str:
         *find_unusable_names(found, keys),
         *_find_unusable_etcd_settings(found),
         *_find_missing_settings(found, keys),
+        *_find_ambiguous_citus(found),
     ]
     return found.with_slips(next(iter(defects), ""))
 
@@ -85,6 +86,21 @@ def _find_missing_settings(found: ProgramConfiguration, keys: str) -> Iterator[s
     # hold only the file that an update has written, which has neither.
     if not found.name and "postgresql" in found.values:
         yield f"{title} cannot start without a name. Fix: add `name` at the top level of {config}"
+
+
+def _find_ambiguous_citus(found: ProgramConfiguration) -> Iterator[str]:
+    citus = section(found.values, "citus")
+    if "databases" in citus and isinstance(citus.get("database"), str) and "group" in citus:
+        layers = found.layers.items()
+        sources = " and ".join(
+            name for name, each in layers if "databases" in section(each, "citus")
+        )
+        yield (
+            f"{found.installation.title} has both `database` and `databases` in `citus`. Patroni 5"
+            " then ignores that section, and leaves its Citus group. Fix: in"
+            f" {sources}, delete `databases`. It can replace `database` once all members run"
+            " Patroni 5"
+        )
 
 
 def _source(found: ProgramConfiguration, key: str) -> str:

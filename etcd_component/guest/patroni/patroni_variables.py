@@ -10,7 +10,7 @@ from typing import Any
 from etcd_component.guest.files import yaml_load
 from etcd_component.shared.io.output import Refusal
 
-CITUS = ("PATRONI_CITUS_GROUP", "PATRONI_CITUS_DATABASE")
+CITUS = ("PATRONI_CITUS_GROUP", "PATRONI_CITUS_DATABASE", "PATRONI_CITUS_DATABASES")
 """The variables that put a Patroni into a Citus group, and so change the prefix of its keys."""
 
 _UNLESS_EMPTY = re.compile(
@@ -18,7 +18,7 @@ _UNLESS_EMPTY = re.compile(
     "|raft_(data_dir|self_addr|partner_addrs|password|bind_addr)"
 )
 _EVEN_IF_EMPTY = re.compile(
-    "citus_(group|database)|(consul|etcd3?|exhibitor|kubernetes|zookeeper)_("
+    "citus_(group|databases?)|(consul|etcd3?|exhibitor|kubernetes|zookeeper)_("
     "hosts?|ports?|protocol|srv|srv_suffix|url|proxy|use_proxies|cacert|cert|key|username|password"
     "|scheme|token|verify|dc|consistency|checks|register_service|service_tags|service_check_.*"
     "|namespace|context|pod_ip|use_endpoints|bypass_api_service|.*label(s|_value)?)"
@@ -45,7 +45,7 @@ def _parse_value(key: str, text: str) -> Any:
     with contextlib.suppress(Refusal, ValueError):
         if key == "group" or (key == "port" and text):
             return int(text)
-        if key == "hosts" and text:
+        if key == "databases" or (key == "hosts" and text):
             is_list = text.lstrip().startswith("-") or "[" in text
             return yaml_load.document(text if is_list else f"[{text}]", key)
         return _BOOLEANS.get(text.lower()) if key == "use_proxies" else text

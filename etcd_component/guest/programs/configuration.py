@@ -90,7 +90,7 @@ class ProgramConfiguration(NamedTuple):
 
     @property
     def older_login(self) -> tuple[str, str]:
-        """The login that Patroni before 4.1.6 would use.
+        """The login that Patroni before 4.1.6 (4.0.12 in the series 4.0) would use.
 
         Those releases ignore a login variable that is empty, or is set without any other
         `PATRONI_ETCD3_` variable.
@@ -165,10 +165,22 @@ def prefix(values: Mapping[str, Any]) -> str:
     if not values.get("scope"):
         return ""
     citus = section(values, "citus")
-    has_group = isinstance(citus.get("group"), int) and isinstance(citus.get("database"), str)
-    group = citus["group"] if has_group else ""
+    group = citus["group"] if _is_citus_enabled(citus) else ""
     namespace = {**section(values, _dcs_section(values)), **values}.get("namespace", "service")
     return re.sub("/+", "/", f"/{namespace}/{values['scope']}/{group}/")
+
+
+def _is_citus_enabled(citus: Mapping[str, Any]) -> bool:
+    """Return whether a section `citus` is complete. Patroni ignores any other.
+
+    Only Patroni 5 knows `databases`, so that key is taken to mean this release. Releases disagree
+    on a section with `database` too, which `patroni_defects` reports.
+    """
+    names = citus.get("databases")
+    if "database" in citus:
+        names = [citus["database"]]
+    are_names = isinstance(names, list) and {*map(type, names)} == {str}
+    return are_names and isinstance(citus.get("group"), int)
 
 
 def _dcs_section(values: Mapping[str, Any]) -> str:

@@ -105,10 +105,11 @@ def test_a_variable_that_moves_the_keys_at_the_next_start_is_named(server, etcd)
     assert '`PATRONI_NAMESPACE` in patroni.service is "other"' in advice
 
 
-def test_a_variable_that_changes_the_citus_group_at_the_next_start_is_named(server, etcd):
+@pytest.mark.parametrize("database", ["PATRONI_CITUS_DATABASE", "PATRONI_CITUS_DATABASES"])
+def test_a_variable_that_changes_the_citus_group_at_the_next_start_is_named(server, etcd, database):
     file = server.one_file(bundle := etcd.bundle())
     environment = server.units[0].environment
-    environment |= {"PATRONI_CITUS_DATABASE": "citus", "PATRONI_CITUS_GROUP": "0"}
+    environment |= {database: "citus", "PATRONI_CITUS_GROUP": "0"}
     server.start()
     environment["PATRONI_CITUS_GROUP"] = "1"
     advice = problem(server, bundle, config=file)

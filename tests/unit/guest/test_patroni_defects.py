@@ -44,6 +44,15 @@ def test_a_url_beside_hosts_is_reported(server, etcd):
     assert f"delete `url` in {file}" in server.visit(bundle, LOOK).programs[0].problem
 
 
+def test_a_citus_group_that_depends_on_the_release_is_reported(server, etcd):
+    file = server.one_file(bundle := etcd.bundle())
+    file.write_text(file.read_text() + "citus: {group: 0, database: a, databases: [a]}\n")
+    (program,) = server.visit(bundle, LOOK, config=file).programs
+    assert f"Fix: in {file}, delete `databases`" in program.problem
+    file.write_text(file.read_text().replace(", databases: [a]", ""))
+    assert connected(server.visit(bundle, config=file)).prefix == "/pg/main/0/"
+
+
 def test_a_client_for_any_scope_gives_a_directory_none(server, etcd):
     server.write("patroni/own.yml", OWN)
     server.install("patroni")

@@ -38,6 +38,8 @@ def test_an_older_link_is_enough_unless_a_later_file_beats_it(server, etcd, is_b
         ("namespace: /a/b\nscope: c\n", "/a/b/", "/a/b/c/"),
         ("namespace: /a/b\nscope: c\n", "/a/", "/a/b/c/"),
         ("scope: c\ncitus: {group: 0, database: d}\n", "/service/c/0/", "/service/c/0/"),
+        ("scope: c\ncitus: {group: 1, databases: [d, e]}\n", "/service/c/", "/service/c/1/"),
+        ("scope: c\ncitus: {group: 1, databases: []}\n", "/service/c/", "/service/c/"),
     ],
 )
 def test_the_linked_file_keeps_scope_and_namespace(server, etcd, own, keys, prefix):
