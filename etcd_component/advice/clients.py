@@ -124,8 +124,8 @@ _CHECK_FILES = _by_hand(
 )
 _SECOND_CLIENT = _by_hand(
     PATRONI,
-    "move it to a second client or pause it; without its login it demotes its primary, also in"
-    " failsafe mode",
+    "move it to a second client or pause it; without its login it demotes its primary, before"
+    " Patroni 5 also in failsafe mode",
     pauses=True,
 )
 

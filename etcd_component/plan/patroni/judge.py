@@ -23,7 +23,9 @@ class Harm(Enum):
     OPEN_GAP = auto()
     """etcd is away until the user connects Patroni again, so replicas are harmed too.
 
-    A pause gives the user the time for that.
+    A pause gives the user the time for that. The failsafe mode does not, although from Patroni 5 on
+    it outlasts a rejected login: the leader's key expires, so vip-manager drops the virtual IP, and
+    the primary is demoted as soon as one member does not answer.
     """
     LOSS = auto()
     """A server in `hosts` loses its login or its last voter. A pause only defers that harm."""

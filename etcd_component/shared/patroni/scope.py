@@ -96,7 +96,7 @@ class Scope:
     synchronous: tuple[str, ...] = ()
     """The last leader and its synchronous standbys, by the names of their replication slots."""
     is_standby: bool = False
-    """Whether it replicates from another cluster. It then elects no leader while it is paused."""
+    """Whether it replicates from another cluster. It may then lack a leader until a pause ends."""
     name: str = ""
     """Its name in messages: `main`, `main/0` for a group, or `/service/main` if not unique."""
     loop_wait: int = 10

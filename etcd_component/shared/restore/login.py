@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 class EtcdLogin:
     """A user with its secret and roles, which restored data must accept at once.
 
-    Patroni demotes its primary as soon as its login fails, even in failsafe mode.
+    Patroni demotes its primary as soon as its login fails, before release 5 even in failsafe mode.
     """
 
     name: str

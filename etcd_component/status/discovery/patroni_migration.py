@@ -208,7 +208,7 @@ def _check_new_scope(move: ScopeMove) -> Iterator[MachineFinding]:
     if all(scope.is_standby for scope in move.old):
         if new.is_paused is None:
             yield MachineFinding(
-                "it is a standby cluster, which does not write its configuration while paused",
+                "it is a standby cluster, which may not write its configuration while paused",
                 by_hand(
                     Action.OTHER, "copy that as in `etcd-cluster help move-patroni/special-cases`"
                 ),

@@ -235,7 +235,7 @@ def _resume_replicas(servers: ScopeServers) -> Cure | None:
 
 
 def _cure_standby(servers: ScopeServers) -> Cure:
-    """Resume without a leader, which a paused standby cluster does not elect before Patroni 5."""
+    """Resume without a leader: in a pause, only a former leader with Patroni 5 takes the lock."""
     cause = "a paused standby cluster may elect none"
     if cure := _bring_back(servers.absent):
         without = _resume(servers) if all(each.may_be_gone for each in servers.absent) else None

@@ -33,7 +33,7 @@ LOGIN_REJECTED = FindingType(
     "patroni-login",
     Section.POSTGRES,
     "etcd rejects the password of a user that may write the scope, or a user that it does not have."
-    " That demotes the primary, also in failsafe mode." + _ONLY_A_NOTE,
+    " That demotes the primary, before Patroni 5 also in failsafe mode." + _ONLY_A_NOTE,
     traits=Trait.LOCKOUT,
     urgency=Urgency.CAUSE,
     severity=Severity.EITHER,

@@ -48,6 +48,7 @@ situation         restart  removal  move     logins   restore  deletion destroy 
 running           refused  -        refused  -        refused  refused  refused  refused
 paused            -        -        -        -        -        -        -        -
 failsafe          -        -        -        -        refused  refused  refused  -
+failsafe_of_5     -        -        -        -        refused  refused  refused  -
 late              refused  -        refused  -        refused  refused  refused  refused
 only_replicas     -        -        -        -        -        refused  refused  -
 unreadable_keys   refused  refused  refused  refused  refused  refused  refused  refused
@@ -63,9 +64,16 @@ accepted          -        -        -        -        -        -        -       
 """
 
 
-def patroni(*names, leader=PRIMARY, is_paused=False, lease_age=1, **fields):
+def patroni(*names, leader=PRIMARY, is_paused=False, lease_age=1, version="", **fields):
     members = tuple(
-        Server(each, each == leader, is_paused=is_paused, hosts=(each,), lease_age=lease_age)
+        Server(
+            each,
+            each == leader,
+            is_paused=is_paused,
+            hosts=(each,),
+            lease_age=lease_age,
+            version=version,
+        )
         for each in names or (PRIMARY, REPLICA)
     )
     return Scope(PREFIX, servers=members, leader=leader, is_paused=is_paused, name="main", **fields)
@@ -93,6 +101,7 @@ SITUATIONS = {
     "running": Situation(),
     "paused": Situation(patroni(is_paused=True)),
     "failsafe": Situation(patroni(is_failsafe=True)),
+    "failsafe_of_5": Situation(patroni(is_failsafe=True, version="5.0.0")),
     "late": Situation(patroni(PRIMARY, lease_age=14)),
     "only_replicas": Situation(patroni(leader="")),
     "unreadable_keys": Situation(error="wrong password"),
