@@ -1,4 +1,4 @@
-"""The choice of a leader that the manual describes for a held election."""
+"""The choice of a leader that the manual describes for a blocked election."""
 
 from __future__ import annotations
 

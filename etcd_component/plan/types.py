@@ -261,10 +261,10 @@ class RestorePlan:
     The user must keep their machines from serving the former data.
     """
     declared_scopes: tuple[str, ...]
-    """The prefixes of Patroni's clients. Their election is held even if the backup lacks them."""
+    """The prefixes of Patroni's clients. Their election is blocked even if the backup lacks them."""
     known_scopes: tuple[str, ...]
     """The prefixes of the scopes that were found, and of the other declared ones."""
-    expected_holds: tuple[str, ...]
+    expected_blocks: tuple[str, ...]
     """Those of `known_scopes` whose current keys were not found on most voters."""
 
 

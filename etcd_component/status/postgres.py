@@ -93,8 +93,8 @@ def _add_scope_findings(row: ScopeRow, view: PostgresView) -> ScopeRow:
         is_used = scope.servers or view.access.writers(scope.prefix)
         retire = NO_REMEDY if is_used else outage.alternative
         found[found.index(outage)] = replace(outage, remedy=NO_REMEDY, alternative=retire)
-    # The keys of a held scope may lack the configuration, and so do not show the failsafe mode.
-    may_be_failsafe = scope.is_failsafe or scope.prefix in view.reading.held
+    # The keys of a blocked scope may lack the configuration, and so do not show the failsafe mode.
+    may_be_failsafe = scope.is_failsafe or scope.prefix in view.reading.blocked
     is_kept = scope.has_pause and not cures.is_down_in_pause(ScopeServers(scope, view))
     may_run = is_kept or (leaders.is_cut_off(scope, view) and may_be_failsafe)
     has_primary = None if outage and may_run else not outage

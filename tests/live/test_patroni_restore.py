@@ -191,7 +191,7 @@ def test_the_primary_that_is_named_after_the_loss_of_the_quorum_keeps_its_config
         pair.eventually("demotion", lambda: pair.leader is None)
         restore = {"from": "etcd-3", "number": 1}
         write_hosts(stack, nodes, {1: LOST, 2: LOST, 3: {}}, etcd_restore=restore, **VARIABLES)
-        assert "its election is held" in " ".join(stack.up().text.split())
+        assert "its election is blocked" in " ".join(stack.up().text.split())
         pair.wait_for_contact()
         pair.patronictl("failover", "--candidate", leader, "--force")
         pair.eventually("a leader and a replica", lambda: pair.is_replicating)

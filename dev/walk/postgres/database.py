@@ -102,7 +102,7 @@ class Database:
         self.pair.eventually("the resume", lambda: "Success" in self.patronictl("resume", "--wait"))
         self.is_paused = False
 
-    def end_hold(self) -> None:
+    def end_block(self) -> None:
         """Name the leader as the manual says, unless a running primary takes its lock."""
         self.pair.run_on_both("systemctl start patroni")
 
@@ -113,7 +113,7 @@ class Database:
                 self.patronictl("failover", "--candidate", candidate, "--force")
             return "Leader" in self.roles()
 
-        self.pair.eventually("the end of the hold", has_leader, _RECOVERY)
+        self.pair.eventually("the end of the block", has_leader, _RECOVERY)
 
     def write_file(self, number: int, files: list[str]) -> None:
         """Give a server its configuration from an entry of `files`, and reload Patroni."""

@@ -32,8 +32,8 @@ class Advice:
     restart: bool = False
     """Patroni needs a restart after the update."""
     restart_if_cut_off: bool = False
-    holds_election: bool = False
-    """A restore holds the election, so a person may have to name the leader."""
+    blocks_election: bool = False
+    """A restore blocks the election, so a person may have to name the leader."""
     restart_first: bool = False
     """Patroni needs a restart in a pause, because it was not seen to load its files."""
     bring_back: bool = False
@@ -79,7 +79,7 @@ class Advice:
             pause=says("run `patronictl pause --wait`|pause it first"),
             restart=says("`systemctl restart patroni`|restart it after the"),
             restart_if_cut_off=says("If Patroni is cut off, restart it"),
-            holds_election=says("To end the hold"),
+            blocks_election=says("its election is blocked"),
             restart_first=says("not seen to load its current files"),
             bring_back=says("could not be (tried|asked)"),
             correct_file=says("back into its `etcd3` section"),

@@ -190,9 +190,9 @@ class OnCall:
         may_be_cut_off = any(each.restart_if_cut_off for each in advice)
         if any(each.restart for each in advice) or (may_be_cut_off and self._is_cut_off()):
             self._restart_patroni()
-        if any(each.holds_election for each in advice):
-            self._say("    as advised: end the held election")
-            database.end_hold()
+        if any(each.blocks_election for each in advice):
+            self._say("    as advised: end the blocked election")
+            database.end_block()
         # A pause that has timed out may have been stored all the same.
         if database.is_paused or "Maintenance mode: on" in database.patronictl("list"):
             database.resume()

@@ -8,7 +8,7 @@ located the backup before they start (`observe/restore/restore_source.py`).
 3. `restore-stop` (`steps.py`): the other members stop, with their data in place.
 4. `restore-read`, `restore-receive` (`current.py`): the seed gets their copies of Patroni's keys.
 5. `restore-switch` (`steps.py`): the seed stops, writes the current keys into the restored data
-   or holds Patroni's election (`patroni.py`), deletes the users that the stack has removed
+   or blocks Patroni's election (`patroni.py`), deletes the users that the stack has removed
    (`removed_access.py`), sets its former data aside, and serves the restored data.
 6. `restore-reset` (`steps.py`): the others set their data aside.
 7. `join` (`agent/lifecycle/join.py`): they join the seed as new members.

@@ -61,7 +61,7 @@ def _take_old_keys(scratch: Path) -> dict[str, str]:
 def carry_over_keys(
     run: Run[SwitchOptions], instance: Instance, state: NodeState, prepared: Prepared
 ) -> None:
-    """Write Patroni's current keys and logins into the restored data, or hold the election.
+    """Write Patroni's current keys and logins into the restored data, or block the election.
 
     The same edit deletes the users and roles that the stack has removed, because that too depends
     on the current data.
@@ -141,14 +141,14 @@ def _to_base64(text: str) -> str:
 
 
 def _report(name: str, changes: Sequence[ScopeChange], chosen: Current | None) -> None:
-    if held := [change.prefix for change in changes if change.holds_election]:
+    if blocked := [change.prefix for change in changes if change.blocks_election]:
         say(
-            f"{name}: Patroni's current keys in {', '.join(held)} are lost or may be outdated, so"
-            " no replica there promotes itself"
+            f"{name}: Patroni's current keys in {', '.join(blocked)} are lost or may be outdated,"
+            " so no replica there promotes itself"
         )
     if chosen is None:
         return
-    if kept := [change.prefix for change in changes if not change.holds_election]:
+    if kept := [change.prefix for change in changes if not change.blocks_election]:
         say(
             f"{name}: Patroni's keys in {', '.join(kept)} are as {chosen.reading.name} had them"
             " last, without `leader` and `failover`"

@@ -1,6 +1,6 @@
 """The search for Patroni's scopes in the current data and in the source of a pending restore.
 
-The preview names these scopes, because a restore does not roll their keys back, and holds the
+The preview names these scopes, because a restore does not roll their keys back, and blocks the
 election in those whose current keys are lost.
 """
 

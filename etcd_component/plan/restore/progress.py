@@ -6,7 +6,7 @@ That instance is the *seed*: it restores the data, and the others then join it.
 import hashlib
 
 from etcd_component.model import Cluster, Restore
-from etcd_component.plan.restore import held_elections
+from etcd_component.plan.restore import blocked_elections
 from etcd_component.plan.types import RestorePlan, UnfinishedDestroy
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.restore.kept_data import is_kept_name
@@ -34,9 +34,9 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> RestorePlan | None:
         begun_source=_begun_source(begun.restore, wanted, request) if begun else "",
         backs_up_first=cluster.settings.backup is not None and not wanted.skip_backup,
         to_fence=tuple(each for each in cluster.instances if each.lost and each.name in members),
-        declared_scopes=tuple(held_elections.declared_scopes(cluster)),
-        known_scopes=tuple(held_elections.known_prefixes(cluster, wanted)),
-        expected_holds=tuple(held_elections.expected_holds(cluster, wanted)),
+        declared_scopes=tuple(blocked_elections.declared_scopes(cluster)),
+        known_scopes=tuple(blocked_elections.known_prefixes(cluster, wanted)),
+        expected_blocks=tuple(blocked_elections.expected_blocks(cluster, wanted)),
     )
 
 

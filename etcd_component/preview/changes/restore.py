@@ -84,17 +84,17 @@ def _effects_on_patroni(restore: RestorePlan) -> Iterator[str]:
     if not scopes:
         yield "Patroni's keys, if there are any, do not go back in time"
         if restore.wanted.current_scopes is None:
-            yield "without current keys, its election is held"
+            yield "without current keys, its election is blocked"
         return
     where = f"{', '.join(scopes[:_NAMED_SCOPES])} and any other scope"
     yield f"Patroni's keys in {where} do NOT GO BACK IN TIME"
     yield "a running primary takes its lock again"
-    if held := restore.expected_holds:
+    if blocked := restore.expected_blocks:
         yield Text(
-            "THE ELECTION IS HELD in {scopes}, whose current keys are lost or may be outdated, so"
+            "THE ELECTION IS BLOCKED in {scopes}, whose current keys are lost or may be outdated, so"
             " that no lagging replica becomes the primary. Afterwards, {etcd-cluster:status} says"
             " how to name the leader",
-            scopes=some_of(held, _NAMED_SCOPES),
+            scopes=some_of(blocked, _NAMED_SCOPES),
         )
 
 

@@ -11,7 +11,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.shared.io.printable import printable
-from etcd_component.shared.patroni.election_hold import STATUS, is_hold
+from etcd_component.shared.patroni.election_block import STATUS, is_block
 from etcd_component.shared.patroni.keys import MEMBERS, candidates, group_by_prefix, is_proven
 from etcd_component.shared.patroni.scope import V3, Scope, Server, client_prefix, slot_name
 from etcd_component.shared.values.json_object import json_object
@@ -35,23 +35,23 @@ def parse_scopes(
     proven = {prefix for prefix in candidates(values) if is_proven(grouped[prefix])}
     names = _name_scopes(proven - _find_parents(grouped))
     found = (_scope(each, names[each], grouped[each], api, stamps or {}) for each in sorted(names))
-    held = find_holds(values)
-    return [scope for scope in found if scope.servers or scope.system_id or scope.prefix in held]
+    blocked = find_blocks(values)
+    return [scope for scope in found if scope.servers or scope.system_id or scope.prefix in blocked]
 
 
-def find_holds(values: Mapping[str, str]) -> tuple[str, ...]:
-    """Return the prefixes that have no leader, and whose election a restore holds."""
+def find_blocks(values: Mapping[str, str]) -> tuple[str, ...]:
+    """Return the prefixes that have no leader, and whose election a restore blocks."""
     grouped = group_by_prefix(values)
-    held = {prefix for prefix, keys in grouped.items() if is_hold(keys.get(STATUS, ""))}
-    held -= _find_parents(grouped)
-    return tuple(sorted(each for each in held if "leader" not in grouped[each]))
+    blocked = {prefix for prefix, keys in grouped.items() if is_block(keys.get(STATUS, ""))}
+    blocked -= _find_parents(grouped)
+    return tuple(sorted(each for each in blocked if "leader" not in grouped[each]))
 
 
 def _find_parents(grouped: Mapping[str, Mapping[str, str]]) -> set[str]:
-    """Return the prefixes that have only the keys of a hold, and a scope below them.
+    """Return the prefixes that have only the keys of a block, and a scope below them.
 
-    A restore that knew no scope below a client's prefix has written its hold there. If that is the
-    parent of Citus groups, or a namespace, Patroni neither reads nor ends the hold.
+    A restore that knew no scope below a client's prefix has written its block there. If that is the
+    parent of Citus groups, or a namespace, Patroni neither reads nor ends the block.
     """
     proven = [prefix for prefix, keys in grouped.items() if is_proven(keys)]
     return {

@@ -52,8 +52,8 @@ def _read(call: Call, hints: Collection[str], *, leases: bool, is_stale: bool) -
         scopes = [_with_lease_ages(each, answers) for each in scopes]
     terms = {search.term, *map(raft_term, answers.values())}
     term = terms.pop() if len(terms) == 1 else 0
-    held = parser.find_holds(search.values)
-    return ScopesReading(tuple(scopes), "", is_stale, term, began, time.monotonic(), skipped, held)
+    blocked = parser.find_blocks(search.values)
+    return ScopesReading(tuple(scopes), "", is_stale, term, began, time.monotonic(), skipped, blocked)
 
 
 def _query_leases(call: Call, servers: Sequence[Server]) -> dict[int, Mapping[str, Any]]:

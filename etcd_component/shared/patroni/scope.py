@@ -220,8 +220,8 @@ class ScopesReading:
 
     A scope below such a prefix may be missing from `scopes`.
     """
-    held: tuple[str, ...] = ()
-    """The prefixes that have no leader, and whose election a restore holds.
+    blocked: tuple[str, ...] = ()
+    """The prefixes that have no leader, and whose election a restore blocks.
 
     A prefix that has no other key is not in `scopes`, and is found only if it was expected.
     """

@@ -16,7 +16,7 @@ from typing import Any
 
 from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.shared.patroni import keys
-from etcd_component.shared.patroni.election_hold import STATUS
+from etcd_component.shared.patroni.election_block import STATUS
 
 Call = Callable[[str, Mapping[str, Any]], Mapping[str, Any]]
 """A call of a method of etcd's gateway as root, which returns the answer or raises ApiError."""
@@ -102,7 +102,7 @@ class Search:
         `names` must be consecutive keys.
         """
         texts = [*map(keys.decode, names)]
-        # A hold of the election may be the only key of an expected scope.
+        # A block of the election may be the only key of an expected scope.
         statuses = {each + STATUS for each in self._hints}.intersection(texts)
         prefixes = keys.candidates(texts) | {each.removesuffix(STATUS) for each in statuses}
         grouped = keys.group_by_prefix(dict.fromkeys(texts, "")) if prefixes else {}

@@ -4,7 +4,7 @@ Patroni assumes that its keys are current. A replica that `leader` names promote
 election, an old `config` ends a pause, and an old `sync` admits a replica that lacks commits. So
 none of the keys is taken from the source of a restore. See `patroni/ha.py`.
 
-Without current keys, Patroni cannot tell which replicas lag, so the scope's election is held.
+Without current keys, Patroni cannot tell which replicas lag, so the scope's election is blocked.
 A scope that has no database yet looks the same, so its user must delete `initialize` afterwards.
 """
 
@@ -14,7 +14,7 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.shared.patroni.election_hold import STATUS, is_hold, with_hold
+from etcd_component.shared.patroni.election_block import STATUS, is_block, with_block
 from etcd_component.shared.patroni.keys import (
     MEMBERS,
     NAMES,
@@ -71,9 +71,9 @@ class ScopeChange:
     ttl: int
 
     @property
-    def holds_election(self) -> bool:
-        """Whether it writes a hold, which may be that of an earlier restore."""
-        return is_hold(self.lasting.get(STATUS, ""))
+    def blocks_election(self) -> bool:
+        """Whether it writes a block, which may be that of an earlier restore."""
+        return is_block(self.lasting.get(STATUS, ""))
 
 
 def read(database: Path) -> dict[str, str]:
@@ -148,7 +148,7 @@ def _change(
     # with data fills it in.
     current = {"initialize": "", **current}
     if is_uncertain or STATUS not in current:
-        current = {**current, STATUS: with_hold(current.get(STATUS, ""))}
+        current = {**current, STATUS: with_block(current.get(STATUS, ""))}
     lasting = {name: value for name, value in current.items() if name in LASTING}
     leased = {name: value for name, value in current.items() if name.startswith(MEMBERS)}
     return ScopeChange(

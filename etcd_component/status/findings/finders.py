@@ -41,7 +41,7 @@ from etcd_component.status.findings.postgres.compatibility import (
     time_findings,
 )
 from etcd_component.status.findings.postgres.etcd_faults import alarm_findings, fault_findings
-from etcd_component.status.findings.postgres.held_election import hold_findings, new_scope_findings
+from etcd_component.status.findings.postgres.blocked_election import block_findings, new_scope_findings
 from etcd_component.status.findings.postgres.leaders import leader_findings
 from etcd_component.status.findings.postgres.missing_keys import reading_findings, unused_findings
 from etcd_component.status.findings.postgres.rejections import rejection_findings
@@ -129,7 +129,7 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[StatusFinding]], ...]
         rejection_findings,
         release_findings,
         leader_findings,
-        hold_findings,
+        block_findings,
         new_scope_findings,
         time_findings,
         learner_findings,
@@ -137,7 +137,7 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[StatusFinding]], ...]
     FinderStage.SCOPE_IN_FAULT: (fault_findings,),
     FinderStage.UNUSED_PREFIX: (
         rejection_findings,
-        hold_findings,
+        block_findings,
         unused_findings,
         learner_findings,
     ),

@@ -72,8 +72,8 @@ def describe_primaries(
 
 
 def _list_scopes(before: ScopesReading, after: ScopesReading) -> list[Scope]:
-    """Return the current scopes, the held ones without other keys, and those that have vanished."""
-    found = {each: Scope(each, name=printable(each)) for each in after.held}
+    """Return the current scopes, the blocked ones without other keys, and those that have vanished."""
+    found = {each: Scope(each, name=printable(each)) for each in after.blocked}
     found |= {e.prefix: Scope(e.prefix, name=e.name) for e in before.scopes if e.servers}
     found |= {each.prefix: each for each in after.scopes}
     return [*found.values()]
@@ -84,7 +84,7 @@ def _describe_scope(
 ) -> tuple[str, bool]:
     """Return what follows the scope's name, and whether it needs attention."""
     if not new.leading or new.prefix in stopped:
-        return _describe_missing_leader(new, is_held=new.prefix in after.held), True
+        return _describe_missing_leader(new, is_blocked=new.prefix in after.blocked), True
     if not has_primary(new):
         return f"has NO PRIMARY: its leader {new.leader} does not run as one", True
     role = "standby leader" if new.leading.role == "standby_leader" else "primary"
@@ -100,12 +100,12 @@ def _describe_scope(
     return f"has the {role} {new.leader}, as before", False
 
 
-def _describe_missing_leader(scope: Scope, *, is_held: bool) -> str:
+def _describe_missing_leader(scope: Scope, *, is_blocked: bool) -> str:
     cause = "it has no leader"
     if scope.leading:
         cause = f"{scope.leader} has not renewed the leader's key"
-    elif is_held:
-        cause = "its election is held"
+    elif is_blocked:
+        cause = "its election is blocked"
     if scope.has_pause:
         return f"may or may not have a primary: it is paused, and {cause}. Do not resume it yet"
     if scope.leading:

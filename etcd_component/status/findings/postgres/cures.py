@@ -44,7 +44,7 @@ def last_primary(servers: ScopeServers) -> str:
     """Return the name of the last primary; empty unless the keys prove it."""
     scope = servers.scope
     # A restore may have left an outdated `history`, and without `config` no leader has written one.
-    if scope.prefix in servers.view.reading.held or scope.is_paused is None or scope.is_standby:
+    if scope.prefix in servers.view.reading.blocked or scope.is_paused is None or scope.is_standby:
         return ""
     if any(each.timeline > scope.timeline for each in scope.servers):
         return ""
@@ -91,7 +91,7 @@ def takeover_obstacle(member: Server, scope: Scope) -> str:
 def cure_silence(servers: ScopeServers) -> Cure | None:
     """Return how to start a scope whose members are all silent; None if `hosts` shows no way."""
     scope = servers.scope
-    if scope.has_pause or scope.prefix in servers.view.reading.held:
+    if scope.has_pause or scope.prefix in servers.view.reading.blocked:
         return _bring_back(servers.absent)  # No replica promotes itself, so any order is safe.
     return _bring_back_primary_first(servers)
 

@@ -213,8 +213,8 @@ def _find_outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | 
     if not scope.is_live:
         seconds = min(each.lease_age or 0 for each in scope.servers)
         return SILENT, f"all members have been silent for {seconds} s{rights}"
-    if scope.prefix in view.reading.held:
-        return None  # `hold_findings` explains why there is no leader.
+    if scope.prefix in view.reading.blocked:
+        return None  # `block_findings` explains why there is no leader.
     if not scope.leader:
         return NO_LEADER, "it has no leader" + ("" if scope.system_id else " and no database yet")
     if leader is None or scope.is_silent(leader):

@@ -95,22 +95,22 @@ def written_config(edits):
     return written(edits).get(b"/pg/config")
 
 
-def held(edits):
+def blocked(edits):
     return [key for key, value in written(edits).items() if b"9223372036854775807" in value]
 
 
-def test_confirmed_keys_hold_no_election(joined, edits):
+def test_confirmed_keys_block_no_election(joined, edits):
     joined.run(f"{SWITCH} --declared-scope /pg/ --declared-scope /unused/")
-    assert (written_config(edits), held(edits)) == (b"own", [])
+    assert (written_config(edits), blocked(edits)) == (b"own", [])
 
 
 @pytest.mark.parametrize("has_data", [True, False], ids=["a survivor", "a new machine"])
-def test_unconfirmed_keys_hold_the_election_of_each_scope(joined, edits, capsys, has_data):
+def test_unconfirmed_keys_block_the_election_of_each_scope(joined, edits, capsys, has_data):
     joined.run("restore-receive --number 1", "[]")
     if not has_data:
         shutil.rmtree(joined.data / "member")
     joined.run(f"{SWITCH} --declared-scope /pg/ --declared-scope /later/")
-    assert (written_config(edits), held(edits)) == (None, [b"/pg/status", b"/later/status"])
+    assert (written_config(edits), blocked(edits)) == (None, [b"/pg/status", b"/later/status"])
     assert written(edits)[b"/pg/initialize"] == (b"7589012345678901234" if has_data else b"")
     assert written(edits)[b"/later/initialize"] == b""
     assert "keys in /pg/, /later/ are lost or may be outdated" in capsys.readouterr().out

@@ -81,23 +81,23 @@ def test_the_preview_names_the_scopes_of_the_nodes_and_of_the_source(tmp_path):
     text = previewed(plan_of(previous, model))
     assert "keys in /pg/now/, /pg/old/ and any other scope do NOT GO BACK IN TIME" in text
     assert "locks and keys on a lease return for one TTL" in text
-    assert "THE ELECTION IS HELD in /pg/old/, whose" in text
+    assert "THE ELECTION IS BLOCKED in /pg/old/, whose" in text
     assert "`etcd-cluster status` says how to name the leader" in text
 
 
 @pytest.mark.usefixtures("calls")
 @pytest.mark.parametrize(
-    ("is_new", "lost", "is_held"), [(False, (), False), (False, (2,), True), (True, (), True)]
+    ("is_new", "lost", "is_blocked"), [(False, (), False), (False, (2,), True), (True, (), True)]
 )
-def test_the_preview_names_a_hold_unless_most_voters_have_the_keys(is_new, lost, is_held):
+def test_the_preview_names_a_block_unless_most_voters_have_the_keys(is_new, lost, is_blocked):
     previous = LastUpdate() if is_new else record_of(state_after(recorded(cluster(3))))
     client = Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/later/"))
     model = cluster(3, restore=Restore(1, backup="latest"), clients=(client,))
     instances = tuple(replace(each, lost=each.seq in lost) for each in model.instances)
     model = with_scopes(plan_of(previous, replace(model, instances=instances)), None)
     text = previewed(plan_of(previous, model))
-    assert ("THE ELECTION IS HELD in /pg/later/ and /pg/now/," in text) == is_held
-    assert ("how to name the leader" in text) == is_held
+    assert ("THE ELECTION IS BLOCKED in /pg/later/ and /pg/now/," in text) == is_blocked
+    assert ("how to name the leader" in text) == is_blocked
 
 
 def previewed(plan):

@@ -21,7 +21,7 @@ LASTING = {
     "failsafe": '{"db0":"http://db0:8008/patroni"}',
 }
 ALL = {**LASTING, "leader": "db0", "failover": '{"member": "db1"}', "members/sync": MEMBER}
-HOLD = {"status": '{"optime":9223372036854775807}'}
+BLOCK = {"status": '{"optime":9223372036854775807}'}
 
 
 def below(prefix, keys):
@@ -70,38 +70,38 @@ def test_each_scope_is_decided_alone_and_no_old_key_returns():
     current = {"config": "new", "initialize": LASTING["initialize"], "status": LASTING["status"]}
     known, unknown = list_changes(past, {"/pg/0/": current})
     assert ({*known.deleted}, known.lasting) == ({*ALL} - {*current}, current)
-    assert unknown.lasting == {"initialize": "", **HOLD}
+    assert unknown.lasting == {"initialize": "", **BLOCK}
     assert {*unknown.deleted} == {*ALL} - {*unknown.lasting}
-    assert (known.holds_election, unknown.holds_election) == (False, True)
+    assert (known.blocks_election, unknown.blocks_election) == (False, True)
 
 
-def test_keys_that_may_be_outdated_hold_the_election_and_keep_the_slots():
+def test_keys_that_may_be_outdated_block_the_election_and_keep_the_slots():
     keys = ALL | {"status": '{"optime": 5, "retain_slots": ["db1"]}'}
     sure, unsure = list_changes({}, {"/a/": keys, "/b/": keys}, uncertain={"/b/"})
     assert sure.lasting["status"] == keys["status"]
     assert unsure.lasting["status"] == '{"optime":9223372036854775807,"retain_slots":["db1"]}'
 
 
-def test_a_second_restore_keeps_the_hold_of_the_first():
-    (change,) = list_changes(below("/pg/", ALL), {"/pg/": {"initialize": "", **HOLD}})
-    assert change.holds_election
+def test_a_second_restore_keeps_the_block_of_the_first():
+    (change,) = list_changes(below("/pg/", ALL), {"/pg/": {"initialize": "", **BLOCK}})
+    assert change.blocks_election
 
 
 def test_a_declared_scope_without_keys_lets_no_empty_server_create_a_database():
     changes = list_changes(below("/citus/0/", ALL), {}, declared=["/citus/", "/new/"])
     assert [each.prefix for each in changes] == ["/citus/0/", "/new/"]
-    assert (changes[1].lasting, changes[1].deleted) == ({"initialize": "", **HOLD}, ())
+    assert (changes[1].lasting, changes[1].deleted) == ({"initialize": "", **BLOCK}, ())
 
 
-@pytest.mark.parametrize("past", [{}, {"members/a": MEMBER}, {"initialize": "", **HOLD}, ALL])
+@pytest.mark.parametrize("past", [{}, {"members/a": MEMBER}, {"initialize": "", **BLOCK}, ALL])
 @pytest.mark.parametrize(
     "current",
-    [None, {"members/a": MEMBER}, {"initialize": "", **HOLD}, ALL | {"initialize": "8" * 19}],
+    [None, {"members/a": MEMBER}, {"initialize": "", **BLOCK}, ALL | {"initialize": "8" * 19}],
 )
-def test_a_held_scope_has_the_current_system_id_or_an_empty_one(past, current):
+def test_a_blocked_scope_has_the_current_system_id_or_an_empty_one(past, current):
     scopes = {"/pg/": current} if current else {}
     (change,) = list_changes(below("/pg/", past), scopes, uncertain=scopes, declared=["/pg/"])
-    assert change.holds_election
+    assert change.blocks_election
     assert change.lasting["initialize"] == (current or {}).get("initialize", "")
 
 
@@ -110,7 +110,7 @@ def test_an_interrupted_restore_writes_the_same_keys_again():
     assert list_changes(below("/pg/", first.lasting), {}, declared=["/pg/"]) == [first]
 
 
-def test_a_second_restore_keeps_the_hold_of_a_scope_that_no_backup_has():
+def test_a_second_restore_keeps_the_block_of_a_scope_that_no_backup_has():
     (first,) = list_changes({}, {}, declared=["/pg/"])
     assert list_changes({}, select_proven(find_scopes(below("/pg/", first.lasting)))) == [first]
 
@@ -123,7 +123,7 @@ def test_remains_stay_only_where_the_source_proves_the_scope(remains):
     (change,) = list_changes(
         past, select_proven(find_scopes(today), select_proven(find_scopes(past)))
     )
-    assert (change.prefix, change.lasting) == ("/pg/", {**remains, "initialize": "", **HOLD})
+    assert (change.prefix, change.lasting) == ("/pg/", {**remains, "initialize": "", **BLOCK})
 
 
 def test_only_keys_with_patronis_names_are_read(tmp_path):

@@ -66,11 +66,11 @@ def test_a_leader_key_that_was_not_renewed_is_no_primary():
 
 
 @pytest.mark.parametrize("scopes", [(), (replace(scope(""), name="/main/"),)])
-def test_a_held_election_is_named_as_the_cause(scopes):
-    text, is_warning = said(UNREAD, reading(*scopes, held=("/main/",)))
+def test_a_blocked_election_is_named_as_the_cause(scopes):
+    text, is_warning = said(UNREAD, reading(*scopes, blocked=("/main/",)))
     first, step = text.splitlines()
     assert "/main/ has NO PRIMARY" in first
-    assert first.endswith("its election is held.")
+    assert first.endswith("its election is blocked.")
     assert step.endswith(STATUS)
     assert is_warning
 
@@ -86,7 +86,7 @@ def test_a_paused_primary_leaves_the_resume_to_do():
 
 def test_several_troubles_get_one_next_step():
     paused = replace(scope(name="c"), is_paused=True)
-    after = reading(scope("", is_paused=True), scope("", "b"), paused, held=("/b/",))
+    after = reading(scope("", is_paused=True), scope("", "b"), paused, blocked=("/b/",))
     text, _ = said(UNREAD, after)
     assert text.count("`") == STATUS.count("`")
     assert text.endswith(STATUS)

@@ -86,8 +86,8 @@ def replace_machine(nodes):
 
 
 def restore(stack):
-    """Apply the edit, whose preview must name the hold."""
-    assert "THE ELECTION IS HELD in /pg/main/" in " ".join(stack.save_plan().text.split())
+    """Apply the edit, whose preview must name the block."""
+    assert "THE ELECTION IS BLOCKED in /pg/main/" in " ".join(stack.save_plan().text.split())
     return update(stack)
 
 
@@ -97,7 +97,7 @@ def update(stack):
 
 
 def assert_named(outcome):
-    assert "has NO PRIMARY, unless one still runs without etcd: its election is held" in outcome
+    assert "has NO PRIMARY, unless one still runs without etcd: its election is blocked" in outcome
     assert "`etcd-cluster status`, and follow its fix." in outcome
     assert "warning:" not in outcome
 
@@ -109,7 +109,7 @@ def assert_all_wait(pair, client):
     assert (pair.leader, client("get", KEY)) == (None, ""), pair.journals()
 
 
-def assert_status_names_the_hold(stack):
+def assert_status_names_the_block(stack):
     status = read_status(stack.patient)
     assert status.cluster["postgres"]["findings"][0]["key"] == "scope-election-held"
     for command in ("patronictl list", FAILOVER):
@@ -136,7 +136,7 @@ def assert_no_row_is_lost(pair, client, primary, replica):
         )
     assert "promoted self" not in pair.run_on(replica, "journalctl -q -o cat -u patroni")
     pair.eventually(
-        "the end of the hold",
+        "the end of the block",
         lambda: (
             json.loads(client("get", "/pg/main/status", "--print-value-only"))["optime"] < 2**40
         ),
@@ -159,7 +159,7 @@ def test_no_replica_wins_over_a_demoted_primary_on_a_new_machine(
     printed = restore(stack)
     assert_all_wait(pair, connect(stack))
     assert_named(printed)  # The snapshot has the leader's key.
-    assert_status_names_the_hold(stack)
+    assert_status_names_the_block(stack)
 
     nodes.heal(replica)
     name_the_leader(pair, replica)
@@ -182,7 +182,7 @@ def test_no_replica_wins_over_a_stopped_primary_after_a_destroy(
 
     stack.edit(etcd_restore={"from": str(tmp_path / "final.db"), "number": 1})
     assert_named(restore(stack))
-    assert_status_names_the_hold(stack)
+    assert_status_names_the_block(stack)
     copy_files(stack, pair, tmp_path / "new")
     pair.run_on(replica, "systemctl start patroni")
     waits = "journalctl -q -o cat -u patroni | grep -c 'exceeds maximum replication lag' || :"
@@ -195,7 +195,7 @@ def test_no_replica_wins_over_a_stopped_primary_after_a_destroy(
 
 
 @pytest.mark.slow
-def test_a_failsafe_primary_ends_the_hold_of_a_scope_that_the_backup_lacks(
+def test_a_failsafe_primary_ends_the_block_of_a_scope_that_the_backup_lacks(
     pair, nodes, start_etcd, connect, tmp_path
 ):
     """Afterwards Patroni fails over by itself again."""
@@ -266,7 +266,7 @@ def test_no_empty_server_leads_a_scope_that_the_backup_lacks(
         assert_named(update(stack))
         pair.run_on(empty, "systemctl start patroni")
         wait_until_it_asks_for_a_leader(pair, empty)
-        assert_status_names_the_hold(stack)
+        assert_status_names_the_block(stack)
         pair.run_on(empty, "systemctl stop patroni")
 
     pair.run_on_both("systemctl start patroni")
@@ -339,7 +339,7 @@ def test_an_outdated_survivor_beside_a_learner_lets_no_replica_win(
     assert_all_wait(pair, client)
     assert_named(printed)
     # The snapshot has the leader's key.
-    assert_status_names_the_hold(stack)
+    assert_status_names_the_block(stack)
 
     nodes.heal(replica)
     name_the_leader(pair, replica)
@@ -364,7 +364,7 @@ def test_a_learner_with_the_newest_data_is_restored_as_advised(nodes, start_etcd
 
     refused = attempt("etcd-3", LEARNER)
     assert "Restore from: etcd-4" in refused
-    assert "To end the hold" not in refused
+    assert "its election is blocked" not in refused
     assert "delete its etcd_learner" in attempt("etcd-4", LEARNER)
     attempt("etcd-4", {})
     assert "/only-on-the-learner" in keys(connect(stack))

@@ -1,4 +1,4 @@
-"""The status and the last lines of a restore name a held election, read from etcd's keys."""
+"""The status and the last lines of a restore name a blocked election, read from etcd's keys."""
 
 import json
 from dataclasses import replace
@@ -15,12 +15,12 @@ from tests.unit.status.observations import plain_certificates
 __all__ = ["plain_certificates"]
 
 MAIN = "/pg/main/"
-ONLY_HOLD = {"status": '{"optime":9223372036854775807}'}
-HELD = {**ONLY_HOLD, "initialize": ""}
+ONLY_BLOCK = {"status": '{"optime":9223372036854775807}'}
+BLOCKED = {**ONLY_BLOCK, "initialize": ""}
 REPLICA = {"api_url": "http://db-1:8008/patroni", "role": "replica", "state": "running"}
-WAITING = {**HELD, "members/db-1": json.dumps(REPLICA)}
+WAITING = {**BLOCKED, "members/db-1": json.dumps(REPLICA)}
 EMPTY = {"api_url": "http://db-2:8008/patroni", "role": "uninitialized", "state": "stopped"}
-WITHOUT_DATA = {**HELD, "members/db-2": json.dumps(EMPTY)}
+WITHOUT_DATA = {**BLOCKED, "members/db-2": json.dumps(EMPTY)}
 LEADING = {"leader": "db-1", "members/db-1": json.dumps(REPLICA | {"role": "primary"})}
 FAILOVER = "patronictl failover --candidate NAME --force"
 
@@ -47,22 +47,22 @@ def words(report):
     ("keys", "found", "verdict"),
     [
         (WAITING, "scope-election-held", "NO PRIMARY"),
-        (HELD, "scope-election-held scope-no-members -scope-may-be-new", "PRIMARY UNCERTAIN"),
-        (ONLY_HOLD, "-scope-election-held -scope-no-keys", "no scope has keys yet"),
+        (BLOCKED, "scope-election-held scope-no-members -scope-may-be-new", "PRIMARY UNCERTAIN"),
+        (ONLY_BLOCK, "-scope-election-held -scope-no-keys", "no scope has keys yet"),
         (WAITING | LEADING, "", "healthy"),
         (WAITING | {"status": '{"optime":5}'}, "scope-no-leader", "NO PRIMARY"),
     ],
-    ids=["all wait", "none runs", "only declared", "a leader", "no hold"],
+    ids=["all wait", "none runs", "only declared", "a leader", "no block"],
 )
-def test_a_hold_is_reported_with_its_commands_until_there_is_a_leader(well, keys, found, verdict):
+def test_a_block_is_reported_with_its_commands_until_there_is_a_leader(well, keys, found, verdict):
     report = report_on(well, {MAIN: keys})
     assert " ".join("-" * each.note + each.key for each in report.postgres.findings) == found
     assert f"PostgreSQL: {verdict}" in words(report)
     for command in ("`patronictl list` shows them all", f"`{FAILOVER}`"):
-        assert (command in words(report)) == ("held" in found)
+        assert (command in words(report)) == ("scope-election-held" in found)
 
 
-@pytest.mark.parametrize("keys", [HELD, WITHOUT_DATA], ids=["no server", "an empty server"])
+@pytest.mark.parametrize("keys", [BLOCKED, WITHOUT_DATA], ids=["no server", "an empty server"])
 def test_the_command_that_frees_a_new_scope_is_a_note_and_never_the_fix(well, keys):
     report = report_on(well, {MAIN: keys})
     note = report.postgres.findings[-1]
@@ -95,18 +95,18 @@ def test_a_prefix_that_a_shell_would_expand_is_in_no_command(well):
     assert "etcdctl" not in words(report_on(well, {"/$(x)/": WITHOUT_DATA}))
 
 
-@pytest.mark.parametrize("parent", [HELD, ONLY_HOLD])
+@pytest.mark.parametrize("parent", [BLOCKED, ONLY_BLOCK])
 def test_a_citus_group_is_named_in_the_command_and_its_parent_is_no_scope(well, parent):
     scopes = {MAIN: parent, f"{MAIN}0/": WAITING | LEADING, f"{MAIN}1/": WAITING}
     reading = reading_of(scopes)
     assert [each.name for each in reading.scopes] == ["main/0", "main/1"]
-    assert reading.held == (f"{MAIN}1/",)
+    assert reading.blocked == (f"{MAIN}1/",)
     assert f"`{FAILOVER} --group 1`" in words(report_on(well, scopes))
 
 
-def test_a_hold_above_another_scope_counts_only_if_it_has_members():
+def test_a_block_above_another_scope_counts_only_if_it_has_members():
     inner = {f"{MAIN}inner/": WAITING | LEADING}
-    reading = reading_of({MAIN: HELD, **inner})
-    assert ([each.name for each in reading.scopes], reading.held) == (["inner"], ())
-    assert reading_of({MAIN: WAITING, **inner}).held == (MAIN,)
-    assert reading_of({MAIN: HELD, f"{MAIN}app/": {"members/a": "x"}}).held == (MAIN,)
+    reading = reading_of({MAIN: BLOCKED, **inner})
+    assert ([each.name for each in reading.scopes], reading.blocked) == (["inner"], ())
+    assert reading_of({MAIN: WAITING, **inner}).blocked == (MAIN,)
+    assert reading_of({MAIN: BLOCKED, f"{MAIN}app/": {"members/a": "x"}}).blocked == (MAIN,)

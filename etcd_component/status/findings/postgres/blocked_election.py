@@ -11,7 +11,7 @@ from etcd_component.shared.diagnosis.finding_type import (
     Trait,
     Urgency,
 )
-from etcd_component.shared.patroni.election_hold import HOW_TO_END
+from etcd_component.shared.patroni.election_block import HOW_TO_END
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres import cures
 from etcd_component.status.findings.postgres.servers import ScopeServers
@@ -19,7 +19,7 @@ from etcd_component.status.findings.postgres.view import PostgresView, is_plain
 from etcd_component.status.results import StatusFinding
 from etcd_component.text.words import join_words, some_of
 
-ELECTION_HELD = FindingType(
+ELECTION_BLOCKED = FindingType(
     "scope-election-held",
     Section.POSTGRES,
     "A restore lacked the scope's current keys, so no replica promotes itself. It is a note if the"
@@ -37,9 +37,9 @@ MAY_BE_NEW = FindingType(
 )
 
 
-def hold_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
+def block_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
     """Report a blocked election, with the position of each member and the way to end it."""
-    if scope.prefix not in view.reading.held:
+    if scope.prefix not in view.reading.blocked:
         return
     servers = ScopeServers(scope, view)
     cure = cures.Cure(NO_REMEDY) if view.etcd.raised else cures.cure_block(servers)
@@ -51,7 +51,7 @@ def hold_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
         cure.cause and f"No leader is named yet: {cure.cause}",
     )
     yield StatusFinding(
-        ELECTION_HELD,
+        ELECTION_BLOCKED,
         ". ".join(filter(None, sentences)),
         cure.remedy,
         scope.name,
@@ -72,9 +72,9 @@ def _explain_choice(servers: ScopeServers) -> cures.Cure:
 
 
 def new_scope_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
-    """Note how to let a held scope create its database, unless a key shows that it has one.
+    """Note how to let a blocked scope create its database, unless a key shows that it has one.
 
-    This is never the fix of the hold: if the scope has a database after all, an empty server would
+    This is never the fix of the block: if the scope has a database after all, an empty server would
     take it over, and the true primary would shut down.
     """
     # An empty server has another state while it runs `initdb`.
@@ -82,7 +82,7 @@ def new_scope_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFindi
         each.role == "uninitialized" and each.state == "stopped" for each in scope.servers
     )
     had_leader = scope.system_id or scope.roster or scope.is_paused is not None
-    if scope.prefix not in view.reading.held or had_leader or not are_empty:
+    if scope.prefix not in view.reading.blocked or had_leader or not are_empty:
         return
     condition = "only if no server has its data, not even one that is down"
     remedy = by_hand(Action.DECIDE, f"{condition}, delete its key `initialize`")

@@ -1,4 +1,4 @@
-"""The scopes of Patroni that a restore concerns, and those whose election it is expected to hold.
+"""The scopes of Patroni that a restore concerns, and those whose election it is expected to block.
 
 The node decides that when all members have stopped (`shared/restore/patroni_keys.py`).
 """
@@ -22,7 +22,7 @@ def known_prefixes(cluster: Cluster, wanted: Restore) -> list[str]:
     return sorted([*wanted.scopes, *unseen])
 
 
-def expected_holds(cluster: Cluster, wanted: Restore) -> list[str]:
+def expected_blocks(cluster: Cluster, wanted: Restore) -> list[str]:
     """Return the prefixes of the scopes whose current keys were not found on most voters."""
     if wanted.current_scopes is None:
         return known_prefixes(cluster, wanted)
