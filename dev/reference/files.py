@@ -30,10 +30,10 @@ ROOT: Final = Path(__file__).parents[2]
 def generated() -> dict[Path, str]:
     """The text that each file should have; what is by hand in it is kept."""
     tables = {
+        ROOT / "docs/emergencies/troubleshooting.md": table_page.tables(),
         ROOT / "docs/operations/versions.md": faults_page.tables(),
         ROOT / "docs/reference/command-line.md": commands_page.tables(),
         ROOT / "docs/reference/configuration.md": page.tables(),
-        ROOT / "docs/reference/half-done.md": table_page.tables(),
         ROOT / "docs/reference/inventory.md": inventory_page.tables(),
         ROOT / "docs/reference/metrics.md": metrics_page.tables(),
         ROOT / "docs/reference/status.md": status_page.tables(),

@@ -1,4 +1,4 @@
-"""The table of docs/reference/half-done.md, from the rows that the program and the agent ask."""
+"""The table of rollbacks in docs/emergencies/troubleshooting.md, from the table of operations."""
 
 from collections import defaultdict
 

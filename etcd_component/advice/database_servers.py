@@ -24,7 +24,8 @@ IF_CUT_OFF = (
     "If Patroni is cut off, restart it once it has its new files, on the last primary first"
 )
 IF_SILENT = (
-    "if Patroni runs and stays silent, take the steps in `etcd-cluster help patroni/silent-members`"
+    "if Patroni runs and stays silent, take the steps in"
+    " `etcd-cluster help under-patroni/silent-members`"
 )
 WITH_CONFIGURATION = "give patronictl `-c` with the configuration in `systemctl cat patroni`"
 """The replacement for `PREPARE` in a message with a single command."""

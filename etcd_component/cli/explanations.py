@@ -7,12 +7,15 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.manual import topics
 from etcd_component.manual.definition import Definition
+from etcd_component.manual.pages import Page
+from etcd_component.manual.topics import ManualPlace
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.operations.operations import ROLLING, Operation, Trouble
 from etcd_component.shared.operations.row import OperationStage, Outcome, TableRow
 from etcd_component.shared.operations.table_rows import ROWS
 from etcd_component.status import catalogue
 
+_TROUBLESHOOTING: Final = Page("docs/emergencies/troubleshooting.md")
 _TOPICS: Final = {
     Section.POSTGRES: "status/postgresql",
     Section.CLIENTS: "status/clients",
@@ -24,7 +27,8 @@ _FIXES: Final = {
     Section.REJOIN: "Raise `etcd_rejoin` if the finding advises it. See"
     " `etcd-cluster help dead-machine/rejoin-a-member-that-has-lost-its-data`.",
     Section.UPDATE: "Run `etcd-cluster up` without an edit.",
-    Section.UNFINISHED: "Finish the operation or roll it back. See `etcd-cluster help half-done`.",
+    Section.UNFINISHED: "Finish the operation or roll it back. See"
+    " `etcd-cluster help troubleshooting/an-update-was-interrupted`.",
 }
 _NOUNS: Final = {
     Operation.MOVE: "change of address",
@@ -65,7 +69,7 @@ def _rule(row: TableRow) -> Definition:
     others = nouns(each for each in row.when if isinstance(each, Operation))
     if row.outcome is Outcome.TAKE_BACK:
         meaning = f"A half-done {others} is rolled back by: {nouns(row.asked)}."
-        place = topics.in_reference("half-done/take-that-back")
+        place = ManualPlace(_TROUBLESHOOTING, "roll-the-update-back")
         return Definition(row.name, "Rule", "Rules for a rollback", place, meaning)
     if isinstance(row.when[0], Trouble):
         group = "A cluster in trouble"
@@ -74,7 +78,7 @@ def _rule(row: TableRow) -> Definition:
     ways = "; or ".join(render(way, Terms.INVENTORY) for way in row.ways)
     fix = f"Fix: {ways or 'apply them one after the other; the refusal says which comes first'}."
     meaning = " ".join(_describe_refusal(row, others))
-    place = topics.in_reference("half-done/refused-edits")
+    place = ManualPlace(_TROUBLESHOOTING, "refused-edits")
     return Definition(row.name, "Rule", group, place, meaning, (fix,))
 
 

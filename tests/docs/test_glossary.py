@@ -7,7 +7,7 @@ from tests.docs.pages import ROOT
 from tests.unit.helpers.source_code import PACKAGE
 
 OF_CODE = (ROOT / "docs/contributing/vocabulary.md").read_text()
-OF_MANUAL = (ROOT / "docs/start/limits.md").read_text().partition("\n## Glossary")[2]
+OF_MANUAL = (ROOT / "docs/start/how-it-works.md").read_text().partition("\n## Glossary")[2]
 
 
 def defined(text):

@@ -1,4 +1,4 @@
-"""The disaster recovery drills in docs/operations/drill.md work as documented."""
+"""The disaster recovery drills in drill.md and lab.md work as documented."""
 
 from __future__ import annotations
 

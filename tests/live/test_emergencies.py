@@ -52,7 +52,7 @@ def restore_a_deleted_key(pair, stack, run, client):
 
     pair.eventually("all servers", lambda: {*pair.members_in_etcd()} == {"Leader", "Replica"})
     values = {"db-1, db-2": ", ".join(sorted((leader, replica))), "db-1": leader}
-    with checks.proves("resumed-primary", run, values):
+    with checks.proves("resumed-primary", run, values), checks.proves("pause-ended", run, values):
         pair.eventually("end of the pause", lambda: "Success" in pair.run_on(leader, resume))
 
 

@@ -23,7 +23,7 @@ etcd-cluster help TOPIC/SECTION   shows one of its sections
 etcd-cluster help NAME            explains a parameter, a finding or a rule
 etcd-cluster help WORD...         searches the manual
 etcd-cluster --help               lists the commands"""
-_ALSO_FINDINGS: Final = ("access", "missed-restore", "split-brain")
+_ALSO_FINDINGS: Final = ("access", "split-brain")
 """The topics that are keys of findings too. Other pages open without loading the findings."""
 
 

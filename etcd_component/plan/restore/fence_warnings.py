@@ -37,7 +37,7 @@ def warn_if_weakened(plan: ClusterPlan) -> Iterator[Message]:
         remedy = by_hand(Action.OTHER, _ADVICE)
         remedy += (
             ". To forget a machine that is wiped, see"
-            " `etcd-cluster help missed-restore/forget-a-machine-that-is-wiped`"
+            " `etcd-cluster help split-brain/forget-a-machine-that-is-wiped`"
         )
         yield Message.warning("", text, remedy, rank=Rank.URGENT)
 

@@ -1,7 +1,7 @@
 """The rules that `table` reads: which operations must wait for another, or for a fault's fix.
 
 The first row that applies decides, and an operation that no row names may run.
-`etcd-cluster help RULE` and the table in docs/reference/half-done.md are made from these rows.
+`etcd-cluster help RULE` and the manual's table of rollbacks are made from these rows.
 tests/unit/table requires that each operation which a row refuses is really refused somewhere.
 
 A *hand-back* returns an adopted cluster to the tool that ran it before (the former tool).

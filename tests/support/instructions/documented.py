@@ -114,7 +114,7 @@ def cure_of_a_system_id(values: Mapping[str, str]) -> list[str]:
 
 def drill(subnet: str) -> list[Step]:
     """The loss of all machines of a lab, and the restore."""
-    return _steps_in(subnet, _text("operations/drill.md"))
+    return _steps_in(subnet, _text("contributing/lab.md#a-drill-in-the-lab"))
 
 
 def drill_on_own_machines() -> list[str]:
@@ -150,7 +150,7 @@ def migration_of_vip_manager(subnet: str) -> list[str]:
 
 def after_a_refused_replacement() -> list[str]:
     """The words of the command that repairs the state, without the stack."""
-    (step,) = steps(_text("reference/component.md#partial-updates"))
+    (step,) = steps(_text("contributing/guards.md#partial-updates"))
     return step.command.replace("--stack prod", "").split()
 
 
@@ -281,7 +281,7 @@ def fapolicyd() -> tuple[list[str], str, str]:
 def autobase_variables(subnet: str, project: str, stack: str) -> str:
     """The variables with which Autobase takes Patroni's login from a stack."""
     values = {"~/my-etcd": project, " prod ": f" {stack} ", COMMITTED_SUBNET: f"{subnet}."}
-    return _filled(_only(_blocks("clients/patroni.md#autobase", "yaml")), values)
+    return _filled(_only(_blocks("clients/under-patroni.md#autobase", "yaml")), values)
 
 
 def sudo_exemption() -> str:

@@ -61,7 +61,7 @@ def test_a_running_patroni_without_a_member_key_fails_the_status(seen, scopes):
     assert (keys(result), result.exit_status()) == (["patroni-no-key"], 1)
     assert "PostgreSQL: needs attention" in words(result)
     assert f"Patroni runs on {ADDRESS}, but has no member key (db-1)" in words(result)
-    assert "`etcd-cluster help patroni/silent-members`" in result.postgres.fix[-1].words
+    assert "`etcd-cluster help under-patroni/silent-members`" in result.postgres.fix[-1].words
 
 
 @pytest.mark.parametrize(

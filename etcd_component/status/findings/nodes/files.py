@@ -28,7 +28,7 @@ SETTINGS = FindingType(
 UNIT = FindingType(
     "unit",
     Section.REPAIR,
-    "etcd's unit or [our drop-in](node-files.md#etcds-systemd-unit) was modified or is missing.",
+    "etcd's unit or [our drop-in](../plan/nodes.md#etcds-systemd-unit) was modified or is missing.",
     hidden_by=Condition.CHANGING_FILES,
 )
 CA = FindingType(

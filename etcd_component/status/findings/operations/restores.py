@@ -15,7 +15,8 @@ from etcd_component.text.words import join_words
 MISSED_RESTORE = FindingType(
     "missed-restore",
     Section.REJOIN,
-    "The member has data from before the last restore.",
+    "The member has data from"
+    " [before the last restore](../emergencies/split-brain.md#a-machine-has-missed-a-restore).",
     traits=Trait.OUTAGE,
 )
 TWO_CLUSTERS = FindingType(
