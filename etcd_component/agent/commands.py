@@ -243,7 +243,7 @@ COMMANDS = {
     ),
     "defrag": Subcommand(
         "defrag.on_request:defragment",
-        "defragment the member in its turn (credentials on stdin), for `etcd-cluster defrag`",
+        "defragment under the restart lock (credentials on stdin), for `etcd-cluster defrag`",
         options.DefragOptions,
         limit=_DEFRAG_SECONDS,
         locks=("{cluster}", locking.BACKUP),

@@ -72,7 +72,7 @@ class ClassifiedSteps:
 
     @property
     def has_ordinary(self) -> bool:
-        """Whether any step may only run if each running Patroni keeps etcd."""
+        """Whether any step may only run if each running Patroni can still use etcd."""
         return bool(self.stopping or self.changes_logins)
 
 

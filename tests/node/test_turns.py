@@ -49,11 +49,11 @@ def test_nothing_stops_between_the_look_of_a_rollout_and_its_end(three):
     before = len(absences(three))
     with between_look_and_restart(three, 1) as rollout:
         three.waits = {"busy": 0}
-        assert "etcd-1 still has the turn" in three.leave(3, check=False).stderr
+        assert "etcd-1 still holds the restart lock" in three.leave(3, check=False).stderr
         three.waits = {}
         others = [three.begin(2, "defrag", stdin=credentials()), three.begin_rollout(3)]
         for other in others:
-            assert any("etcd-1 has the turn" in line for line in other.stdout)
+            assert any("etcd-1 holds the restart lock" in line for line in other.stdout)
     for each in (rollout, *others):
         printed = each.communicate()[0]
         assert each.returncode == 0, printed
@@ -79,7 +79,7 @@ def test_under_nospace_a_frozen_holder_loses_its_turn_and_does_not_act(three):
         three.shell(1, f"kill -STOP {agent}")
         try:
             cure = three.begin(2, "defrag", stdin=credentials())
-            assert any("etcd-1 has the turn" in line for line in cure.stdout)
+            assert any("etcd-1 holds the restart lock" in line for line in cure.stdout)
             alarm(three, "ACTIVATE", memberID="7", alarm="NOSPACE")
             printed = cure.stdout.read()
         finally:

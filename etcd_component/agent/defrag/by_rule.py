@@ -168,7 +168,7 @@ def _defragment(job: DefragJob, settings: DefragSettings, situation: DefragSitua
             raise Postponed(f"{name} is not defragmented during an update, or just after a restart")
         minute = minute_of_day(rule.time_zone, time.time())
         if not (situation.has_alarm or decide.is_in_window(rule.window, minute)):
-            raise Postponed(f"the window ended before {name} had its turn")
+            raise Postponed(f"the window ended before {name} got the restart lock")
 
     check()
     # Refuse at once if too few voters take part. Waiting for a healthy cluster instead would keep

@@ -171,7 +171,7 @@ class Waiting:
         self._check()
         members, seen = self._pass_gate()
         if not turn.is_held:
-            raise _NotNow("no majority of the voters has confirmed its turn")
+            raise _NotNow("no majority of the voters has confirmed its restart lock")
         if len(members) == 1:
             return
         self._transfer_leadership(seen)

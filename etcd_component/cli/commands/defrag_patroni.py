@@ -1,4 +1,4 @@
-"""The check that each running Patroni keeps etcd while `defrag` pauses or restarts a voter.
+"""The check that each running Patroni can use etcd while `defrag` pauses or restarts a voter.
 
 It applies the rule of an update, with the plan's decisions. Unlike an update, it corrects nothing
 on the database servers.

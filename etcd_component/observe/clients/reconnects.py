@@ -1,4 +1,4 @@
-"""The test, after an update's steps, of whether Patroni keeps etcd when its connections end."""
+"""The test, after an update's steps, of whether Patroni can reconnect when its connections end."""
 
 from dataclasses import replace
 

@@ -1,8 +1,8 @@
 """The rule for the steps of an update that could take etcd away from Patroni.
 
 An update stops, moves or removes a serving voter, or changes a login, only if each running Patroni
-keeps etcd: its login works, a primary has etcd throughout, and a replica has it afterwards. The
-steps of a recovery (`plan.recovery`) are exempt.
+can still use etcd: its login works, a primary reaches etcd throughout, and a replica reaches it
+afterwards. The steps of a recovery (`plan.recovery`) are exempt.
 
 An *objection* is one reason why that does not hold. The update is then refused, or else *deferred*:
 it does only the work that brings back a member or a login, and then fails. An edit that cuts

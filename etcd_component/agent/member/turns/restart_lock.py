@@ -100,15 +100,15 @@ class Turn:
                 doing(activity)
                 return
             if rival not in told:
-                doing(f"waiting for the turn of {rival} to end")
-                progress(f"{name}: waiting, because {rival} has the turn to stop or pause")
+                doing(f"waiting for {rival} to release the restart lock")
+                progress(f"{name}: waiting, because {rival} holds the restart lock")
                 told.add(rival)
             # Add random jitter, so that two runs that have seen each other's flags do not retry
             # together.
             time.sleep(os.urandom(1)[0] / 1000)
         raise Occupied(
-            f"{name} has to wait, because {rival} still has the turn to stop or pause, as for a"
-            " restart or a defragmentation. Run this again later"
+            f"{name} has to wait, because {rival} still holds the restart lock, which lets only"
+            " one member restart or defragment at a time. Run this again later"
         )
 
     def look(self, observe: Callable[[], _T], allows: Callable[[_T], bool]) -> _T:
@@ -145,8 +145,8 @@ class Turn:
     def _unconfirmed_message(self) -> str:
         return codes.Coded(
             "turn-not-confirmed",
-            "{name} keeps running: its turn to stop or pause was not confirmed by a majority of"
-            " the voters in time. Check `etcd-cluster status`, and run this again",
+            "{name} keeps running: its restart lock was not confirmed by a majority of the voters"
+            " in time. Check `etcd-cluster status`, and run this again",
             name=self._instance.name,
         )
 
@@ -175,7 +175,7 @@ class Turn:
     def _hold(self, readings: Sequence[FlagsReading], begun: float) -> None:
         if sum(each.shows(self._holder) for each in readings) < self._majority:
             warn(
-                f"{self._instance.name}: the voters' metrics do not show whose turn it is, so only"
+                f"{self._instance.name}: the voters' metrics do not show the restart lock, so only"
                 " the health check keeps two members from stopping at once"
             )
         _ask_voters(self._lower_expired, readings)

@@ -61,7 +61,7 @@ def test_a_member_is_not_paused_after_the_end_of_its_window(etcd, step):
 
 def test_the_turn_of_another_member_postpones_it(etcd):
     etcd.turn_holder = "etcd-3"
-    assert "etcd-3 still has the turn" in postponement(etcd)
+    assert "etcd-3 still holds the restart lock" in postponement(etcd)
 
 
 def test_a_leader_lets_its_followers_go_first_twice(etcd):

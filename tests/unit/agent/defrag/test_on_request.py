@@ -70,7 +70,7 @@ def test_trouble_that_begins_while_the_database_is_read_is_noticed(etcd, revisio
 
 def test_a_member_is_not_paused_during_the_turn_of_another(etcd):
     etcd.turn_holder = "etcd-3"
-    etcd.refuses("defrag", "etcd-3 still has the turn")
+    etcd.refuses("defrag", "etcd-3 still holds the restart lock")
 
 
 def test_a_member_is_not_paused_if_no_majority_confirms_its_turn(etcd):

@@ -131,7 +131,7 @@ def test_member_is_not_handed_back_while_another_is_down(adopted, etcd):
 
 def test_member_is_not_handed_back_in_the_turn_of_another(adopted, etcd):
     etcd.turn_holder = "etcd-2"
-    adopted.refuses(HAND_BACK, "etcd-2 still has the turn")
+    adopted.refuses(HAND_BACK, "etcd-2 still holds the restart lock")
 
 
 def test_member_is_not_stopped_after_its_turn_has_expired(adopted, etcd):
@@ -140,7 +140,7 @@ def test_member_is_not_stopped_after_its_turn_has_expired(adopted, etcd):
     adopted.refuses(
         HAND_BACK,
         Code("turn-not-confirmed").saying(
-            "its turn to stop or pause was not confirmed by a majority"
+            "its restart lock was not confirmed by a majority"
         ),
     )
 

@@ -66,7 +66,7 @@ def test_a_member_stays_if_the_others_have_no_quorum_without_it(etcd, runs):
 @pytest.mark.parametrize("down", [set(), {3}])
 def test_a_member_stays_while_another_has_the_turn(etcd, down):
     etcd.turn_holder, etcd.down = "etcd-3", down
-    etcd.refuses("leave", "etcd-3 still has the turn")
+    etcd.refuses("leave", "etcd-3 still holds the restart lock")
 
 
 def test_a_member_stays_if_no_majority_grants_its_turn(etcd):

@@ -196,7 +196,7 @@ def test_a_move_starts_no_member_that_has_left(moving):
 
 def test_a_member_keeps_running_while_another_has_the_turn(moving):
     moving.turn_holder = "etcd-3"
-    moving.refuses("move-start", "etcd-3 still has the turn", peers=MOVED)
+    moving.refuses("move-start", "etcd-3 still holds the restart lock", peers=MOVED)
 
 
 def test_a_member_keeps_running_once_its_turn_has_expired(moving):

@@ -293,7 +293,7 @@ def test_a_member_that_could_not_start_again_rejoins_on_request(etcd, doomed, ha
     ("trouble", "value", "message"),
     [
         ("down", {3}, Code("rejoin-without-quorum")),
-        ("turn_holder", "etcd-3", "still has the turn"),
+        ("turn_holder", "etcd-3", "still holds the restart lock"),
         ("stalls_while", "moving the data aside", "keeps running"),
     ],
 )
@@ -311,7 +311,7 @@ def test_a_member_that_serves_waits_for_one_that_is_down_in_its_turn(etcd, doome
     etcd.waits["busy"] = 60
     etcd.at(10, come_back)
     etcd.run("join", rejoin=1)
-    assert "waiting, because etcd-3 has the turn" in capsys.readouterr().out
+    assert "waiting, because etcd-3 holds the restart lock" in capsys.readouterr().out
     assert etcd.changes[:3] == ["stop", "remove 1", "add 1"]
 
 

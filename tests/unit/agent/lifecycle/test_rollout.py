@@ -475,7 +475,7 @@ def test_a_member_is_not_restarted_while_another_is_down(etcd):
 @pytest.mark.parametrize("down", [set(), {3}])
 def test_a_member_is_not_restarted_while_another_has_the_turn(etcd, down):
     etcd.turn_holder, etcd.down = "etcd-3", down
-    etcd.refuses("rollout", "etcd-3 still has the turn")
+    etcd.refuses("rollout", "etcd-3 still holds the restart lock")
 
 
 def test_a_member_is_not_restarted_if_no_majority_grants_its_turn(etcd):

@@ -157,7 +157,7 @@ def test_a_reset_without_an_effect_is_not_reported_as_done(lost):
 @pytest.mark.parametrize("down", [set(), {3}])
 def test_no_member_restarts_for_it_while_another_has_the_turn(lost, down):
     lost.turn_holder, lost.down = "etcd-3", down
-    lost.refuses("join", "etcd-3 still has the turn", adopt="ab")
+    lost.refuses("join", "etcd-3 still holds the restart lock", adopt="ab")
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""`etcd-cluster defrag` stops no voter unless each running Patroni keeps etcd."""
+"""`etcd-cluster defrag` stops no voter unless each running Patroni can still use etcd."""
 
 from dataclasses import replace
 from itertools import chain, repeat

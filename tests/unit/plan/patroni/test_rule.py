@@ -1,4 +1,4 @@
-"""An update stops a serving voter or changes a login only if Patroni keeps etcd, or to recover."""
+"""Except in a recovery, no update stops a voter or changes a login if that cuts Patroni off."""
 
 from dataclasses import replace
 

@@ -23,7 +23,7 @@ def test_an_unhealthy_voter_does_not_get_the_leadership(etcd):
 
 def test_a_voter_that_has_the_turn_to_stop_does_not_get_the_leadership(etcd):
     etcd.turn_holder = "etcd-3"
-    etcd.refuses("place-leader", "etcd-3 still has the turn", voters=ZONE)
+    etcd.refuses("place-leader", "etcd-3 still holds the restart lock", voters=ZONE)
 
 
 def test_nothing_is_moved_during_an_election(etcd):
