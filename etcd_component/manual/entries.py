@@ -7,7 +7,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from etcd_component.manual import index, log_lines, pages, passages, words
+from etcd_component.manual import index, log_lines, pages, passages, topics, words
+from etcd_component.manual.aliases import ALIASES
 from etcd_component.manual.definition import Definition
 from etcd_component.manual.pages import Page
 from etcd_component.manual.passages import Passage
@@ -28,12 +29,9 @@ class ManualEntry:
     place: ManualPlace
     title: str
     names: list[Passage]
-    """The section's heading, then the questions in docs/README.md that link to the section.
-
-    If only a part of a question links here, that part is listed.
-    """
+    """The section's heading, then its line in docs/README.md and its alias, if it has them."""
     context: list[Passage]
-    """The page's topic and questions, and the headings above the section."""
+    """The page's topic, line in the index and alias, and the headings above the section."""
     links: list[Passage]
     """The text of each link to the section."""
     body: list[Passage]
@@ -93,10 +91,13 @@ class SearchIndex:
 
 def _entries(searched: list[Page], defined: Sequence[Definition]) -> Iterator[ManualEntry]:
     questions, links = defaultdict(list), defaultdict(list)
-    for text, link in index.questions():
-        questions[link].append(Passage(_LINK_MARKUP.sub("", text)))
-        for part, target in _LINK_MARKUP.findall(text):
-            questions[Page(pages.INDEX).resolve(target)].append(Passage(part))
+    for text, link in index.subjects():
+        questions[link].append(Passage(text))
+    for topic, text in ALIASES.items():
+        if place := topics.find(topic):
+            questions[place.link].append(Passage(text))
+            if place.anchor:
+                links[place.link].append(Passage(text))
     linking = [(page, page.text) for page in (*searched, pages.by_path()[pages.INDEX])]
     for page, markdown in linking + [(each.place.page, each.meaning) for each in defined]:
         for text, link in _LINK_MARKUP.findall(markdown):

@@ -21,11 +21,11 @@ class IndexPart:
 
 def _rows(markdown: str) -> list[tuple[str, str]]:
     index = Page(pages.INDEX)
-    return [(question, index.resolve(link)) for question, link in _ROW.findall(markdown)]
+    return [(subject, index.resolve(link)) for subject, link in _ROW.findall(markdown)]
 
 
-def questions() -> list[tuple[str, str]]:
-    """Return each question of the index, with the path and any anchor of its answer."""
+def subjects() -> list[tuple[str, str]]:
+    """Return each line of the index, with the path and any anchor of its page."""
     return _rows(pages.by_path()[pages.INDEX].text)
 
 

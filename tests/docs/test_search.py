@@ -6,6 +6,7 @@ import pytest
 
 from etcd_component.cli import explanations
 from etcd_component.manual import entries, log_lines, pages, passages, topics, typos, words
+from etcd_component.manual.aliases import ALIASES
 from etcd_component.manual.search import WEIGHTS, definitions, search
 from tests.support.instructions.questions import FIRST, LOG_LINES, TYPOS, json_line
 
@@ -22,6 +23,10 @@ def places(question, sections):
 @pytest.mark.parametrize("question", FIRST)
 def test_the_section_with_the_answer_comes_first(question, sections):
     assert places(question, sections)[0] == FIRST[question]
+
+
+def test_each_alias_belongs_to_a_searched_section(sections):
+    assert ALIASES.keys() - {each.place.topic for each in sections.entries} == set()
 
 
 def test_no_page_fills_all_hits(sections):

@@ -11,6 +11,7 @@ import pytest
 
 from etcd_component.cli import explanations
 from etcd_component.manual import entries, index, pages
+from etcd_component.manual.aliases import ALIASES
 from etcd_component.manual.pages import ROOT
 from etcd_component.manual.search import search
 from tests.support.instructions.questions import FIRST, LOG_LINES, TYPOS, json_line
@@ -19,6 +20,7 @@ PHONE = {"width": 375, "height": 700}
 BUILD_OTHER_PAGES = """\
 import pathlib, runpy, sys
 from etcd_component.manual import pages
+from etcd_component.manual.aliases import ALIASES
 pages.ROOT = pathlib.Path(sys.argv.pop())
 runpy.run_module("dev.site")
 """
@@ -91,7 +93,8 @@ def test_the_site_and_the_command_give_the_same_results(tab):
         *FIRST,
         *LOG_LINES,
         *TYPOS,
-        *(question for question, _ in index.questions()),
+        *(subject for subject, _ in index.subjects()),
+        *ALIASES.values(),
         *(page.topic for page in pages.by_path().values()),
         *map(json_line, searched.messages[::3]),
         *(word[0] + word[2] + word[1] + word[3:] for word in searched.vocabulary[::60] if word[2:]),

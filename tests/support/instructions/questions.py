@@ -3,7 +3,7 @@
 They are short phrases in the vocabulary of public reports about etcd and Patroni. The sections that
 count as answers are model-labelled. The search was tuned with them, so they guard against
 regressions, and do not measure it. If one fails, first add the missing words to its section's
-heading or first sentence, or to its question in the index.
+heading or first sentence, or to `etcd_component/manual/aliases.py`.
 """
 
 import json
