@@ -46,5 +46,6 @@ def test_the_pattern_tells_them_apart(linux, portable):
 
 
 @pytest.mark.parametrize("page", sorted(ROOT.glob("docs/emergencies/*.md")), ids=lambda p: p.stem)
-def test_each_emergency_page_says_how_to_give_sudo_its_password(page):
-    assert "`-K`" in page.read_text()
+def test_each_emergency_page_leads_to_the_advice_on_a_password_for_sudo(page):
+    """A command that lacks the password names `-K` too; see `test_sudo_password.py`."""
+    assert ("`-K`" if page.stem == "on-call" else "](on-call.md") in page.read_text()
