@@ -1,6 +1,6 @@
 """The rule that the closing Fix is not refused for Patroni's sake.
 
-An update or a defragmentation may take a serving voter away only if each Patroni can still use etcd
+An update or a defragmentation may take a serving voter away only if that cuts no Patroni off
 (`plan.patroni.rule`). This module passes what the status has seen to the judge and to the checks of
 that rule, and puts their cures first. No recovery is held up. Nothing here performs I/O.
 """
