@@ -80,9 +80,7 @@ def test_each_marked_block_is_run_once():
         ),
     ]
     # tests/scripts/test_teams.py runs the first two pages. The third has a test below.
-    others = [
-        p for p in pages.by_path().values() if p.topic not in {"sizing", "state", "component"}
-    ]
+    others = [p for p in pages.by_path().values() if p.topic not in {"sizing", "state", "guards"}]
     marked = [step for page in others for step in steps(page.text)]
     assert sorted(run, key=repr) == sorted(marked, key=repr), "add its section to TASKS"
 
@@ -128,16 +126,18 @@ def test_the_drill():
 
 
 def test_the_drill_on_own_machines_names_its_stack_and_takes_no_backups():
-    init, copy, edit, restore, destroy = documented.drill_on_own_machines()
+    init, copy, edit, restore, check, destroy = documented.drill_on_own_machines()
     assert "--stack drill" in init
     assert copy.endswith("> drill.db\n")
     assert "etcd_backup: false" in edit
-    assert {*re.findall(r"etcd-cluster \w+ ?(\w*)", restore + destroy)} == {"drill"}
+    assert {*re.findall(r"etcd-cluster \w+ ?(\w*)", restore + check + destroy)} == {"drill"}
 
 
 def test_the_commands_on_a_node():
     todo = documented.on_a_node()
-    assert outline(todo) == "file stored export endpoint revision compact defrag alarm snapshot"
+    assert (
+        outline(todo) == "file stored export endpoint revision compact defrag sync alarm snapshot"
+    )
     assert todo[-1].command.endswith(" /root/etcd.db")
 
 

@@ -11,6 +11,7 @@ import yaml
 
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process, shell
+from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.data import back_up
 from tests.live.readme import clone_with_lab, follow
@@ -29,7 +30,7 @@ def test_disaster_recovery_drill_restores_the_data_of_a_lost_lab(lab: Lab, tmp_p
 def test_a_test_stack_restores_a_copied_backup_and_leaves_production_alone(
     nodes, project, connect, etcdctl
 ):
-    _, copy, edit, restore, destroy = documented.drill_on_own_machines()
+    _, copy, edit, restore, _, destroy = documented.drill_on_own_machines()
     clients = {"pg": {"kind": "patroni", "prefix": "/pg/main/"}}
     production = project.running(inventory(nodes, 1, etcd_backup=True, etcd_clients=clients))
     shell(nodes, FIRST, "systemctl stop etcd_backup.timer")
@@ -46,9 +47,11 @@ def test_a_test_stack_restores_a_copied_backup_and_leaves_production_alone(
     (project.program / "drill.db").write_bytes(base64.b64decode(saved))
 
     def follow_block(block):
-        named = block.replace(" drill\n", f" {drill.name}\n").replace(" drill)", f" {drill.name})")
+        named = block.replace(" drill\n", f" {drill.name}\n")
         return in_project(drill, f"PATH=$PATH:{etcdctl.parent}\n{named}")
 
-    assert "/app/kept" in follow_block(restore)
+    values = {"etcdctl drill": f"etcdctl {drill.name}", "/pg/main/initialize": "/app/kept"}
+    with checks.proves("drill-keys", checks.in_project(drill, etcdctl), values):
+        follow_block(restore)
     follow_block(destroy)
     assert observe() == before

@@ -118,7 +118,7 @@ def drill(subnet: str) -> list[Step]:
 
 
 def drill_on_own_machines() -> list[str]:
-    """The blocks that create the project, copy a backup, edit, restore and destroy."""
+    """The blocks that create the project, copy a backup, edit, restore, check and destroy."""
     return _blocks("operations/drill.md#on-your-own-machines", "shell|yaml")
 
 
