@@ -7,15 +7,12 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.manual import topics
 from etcd_component.manual.definition import Definition
-from etcd_component.manual.pages import Page
-from etcd_component.manual.topics import ManualPlace
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section
 from etcd_component.shared.operations.operations import ROLLING, Operation, Trouble
 from etcd_component.shared.operations.row import OperationStage, Outcome, TableRow
 from etcd_component.shared.operations.table_rows import ROWS
 from etcd_component.status import catalogue
 
-_TROUBLESHOOTING: Final = Page("docs/emergencies/troubleshooting.md")
 _TOPICS: Final = {
     Section.POSTGRES: "status/postgresql",
     Section.CLIENTS: "status/clients",
@@ -60,7 +57,7 @@ def _finding(type_: FindingType) -> Definition:
     details = [f"Severity: {type_.severity.value}."]
     if section in _FIXES:
         details.append(f"Fix: {_FIXES[section]}")
-    place = topics.in_reference(_TOPICS.get(section, "status/findings"))
+    place = topics.in_part("reference", _TOPICS.get(section, "status/findings"))
     kind = "Finding of the status"
     return Definition(type_.key, kind, section.value, place, type_.meaning, tuple(details))
 
@@ -69,7 +66,7 @@ def _rule(row: TableRow) -> Definition:
     others = nouns(each for each in row.when if isinstance(each, Operation))
     if row.outcome is Outcome.TAKE_BACK:
         meaning = f"A half-done {others} is rolled back by: {nouns(row.asked)}."
-        place = ManualPlace(_TROUBLESHOOTING, "roll-the-update-back")
+        place = topics.in_part("emergencies", "troubleshooting/roll-the-update-back")
         return Definition(row.name, "Rule", "Rules for a rollback", place, meaning)
     if isinstance(row.when[0], Trouble):
         group = "A cluster in trouble"
@@ -78,7 +75,7 @@ def _rule(row: TableRow) -> Definition:
     ways = "; or ".join(render(way, Terms.INVENTORY) for way in row.ways)
     fix = f"Fix: {ways or 'apply them one after the other; the refusal says which comes first'}."
     meaning = " ".join(_describe_refusal(row, others))
-    place = ManualPlace(_TROUBLESHOOTING, "refused-edits")
+    place = topics.in_part("emergencies", "troubleshooting/refused-edits")
     return Definition(row.name, "Rule", group, place, meaning, (fix,))
 
 

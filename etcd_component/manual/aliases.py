@@ -30,6 +30,7 @@ ALIASES: Final = {
     "from-pigsty": "How do I migrate from Pigsty?",
     "full-disk": "A disk has no space left.",
     "how-it-works/glossary": "What is a stack, a state, a learner?",
+    "limits/what-it-does-not-do": "limits",
     "members/add-a-member": "add a new node",
     "members/change-a-members-ip-address": "change its address",
     "members/move-the-leadership": "transfer the leadership",

@@ -35,6 +35,8 @@ class ManualEntry:
     links: list[Passage]
     """The text of each link to the section."""
     body: list[Passage]
+    has_definitions: bool = False
+    """Whether it is a group of definitions, which ranks like the reference on any page."""
 
     def frequencies(self) -> dict[str, float]:
         """Return the frequency of each term and pair of terms, weighted as in BM25F."""
@@ -56,7 +58,7 @@ class ManualEntry:
     def prior(self) -> float:
         """The factor for the section's score, which is lower for pages such as the reference."""
         page = self.place.page
-        part = "reference" if page.path in pages.GENERAL else page.part
+        part = "reference" if self.has_definitions or page.path in pages.GENERAL else page.part
         return _PRIORS.get(part) or _PRIORS.get(page.topic, 1)
 
 
@@ -130,6 +132,7 @@ def _definition_entries(defined: Sequence[Definition]) -> Iterator[ManualEntry]:
             context=[Passage(place.page.topic), Passage(place.page.title)],
             links=[],
             body=[*passages.split("".join([f"# {title}\n", *rows]))],
+            has_definitions=True,
         )
 
 

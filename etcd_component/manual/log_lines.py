@@ -7,7 +7,7 @@ from etcd_component.manual import pages, words
 
 _PAGE: Final = "docs/emergencies/troubleshooting.md"
 _QUOTE_OR_HEADING: Final = re.compile(r'(?m)`(.+?)`|"(.+?)"|^##+ (.+)')
-_COMMAND_OR_SETTING: Final = re.compile(r"etcd[-_]|\w+ctl |pulumi |ss |eval |export |\S*$")
+_COMMAND_OR_SETTING: Final = re.compile(r"etcd[-_]|\w+ctl |pulumi |make |ss |eval |export |\S*$")
 
 LOG_LINE: Final = re.compile(r'etcdserver|(?:error|panic):|"msg"|(?:\b\w+\W+){8}\w', re.ASCII)
 """Matches lower-case text that looks like a pasted log line.

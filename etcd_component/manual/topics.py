@@ -55,10 +55,10 @@ def from_link(link: str) -> str:
     return ManualPlace(Page(path), anchor).topic
 
 
-def in_reference(topic: str) -> ManualPlace:
-    """Return the place for `PAGE/SECTION` of the reference, without reading any page."""
+def in_part(part: str, topic: str) -> ManualPlace:
+    """Return the place for `PAGE/SECTION` in a part of the manual, without reading any page."""
     name, _, anchor = topic.partition("/")
-    return ManualPlace(Page(f"docs/reference/{name}.md"), anchor)
+    return ManualPlace(Page(f"docs/{part}/{name}.md"), anchor)
 
 
 def _place(name: str, anchor: str) -> ManualPlace | None:

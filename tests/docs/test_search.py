@@ -122,7 +122,7 @@ def test_each_explained_message_is_found_in_a_line_of_json(sections):
     assert len(sections.messages) > 100
     for message in sections.messages:
         best = search(json_line(message), sections)[0]
-        (entry,) = (each for each in sections.entries if each.place == best.place)
+        (entry,) = (e for e in sections.entries if (e.place, e.title) == (best.place, best.title))
         assert any(f" {message} " in each.phrase for each in (*entry.names, *entry.body)), message
 
 

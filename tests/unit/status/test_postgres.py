@@ -359,7 +359,8 @@ def test_a_citus_group_is_resumed_by_its_number(seen):
 @pytest.mark.parametrize("scope", [GONE, QUIET, led_by(lease_age=14)])
 def test_the_fix_for_silent_members_leads_to_the_steps_in_the_manual(seen, scope):
     assert (
-        "`etcd-cluster help under-patroni/silent-members`" in report(seen, scope).postgres.fix[-1].words
+        "`etcd-cluster help under-patroni/silent-members`"
+        in report(seen, scope).postgres.fix[-1].words
     )
 
 

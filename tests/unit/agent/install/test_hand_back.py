@@ -139,9 +139,7 @@ def test_member_is_not_stopped_after_its_turn_has_expired(adopted, etcd):
     etcd.after("/readyz", lambda: etcd.after("/version", lambda: etcd.sleep(100)))
     adopted.refuses(
         HAND_BACK,
-        Code("turn-not-confirmed").saying(
-            "its restart lock was not confirmed by a majority"
-        ),
+        Code("turn-not-confirmed").saying("its restart lock was not confirmed by a majority"),
     )
 
 
