@@ -144,20 +144,22 @@ def test_the_stack_file_is_that_of_the_lab(context):
     assert (len(cluster.instances), warnings) == (3, ())
 
 
-def test_the_figures_of_the_readme_are_those_of_one_benchmark() -> None:
+def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
     figures = re.findall(
         r"[\d.]+ (?:m?s|times)\b", README.partition("## Figures")[2].split("##")[0]
     )
-    _, table, _ = topics.find("benchmarks/the-life-of-a-cluster").text.split("```")
+    page = (ROOT / "docs/reference/benchmarks.md").read_text()
 
     def median(row, below=""):
-        found = re.search(rf"(?s){below}.*?{row}  +([\d.]+) (?:\(\S+\) )?(\w+)", table)
+        found = re.search(rf"(?s){below}.*?{row}  +([\d.]+) (?:\(\S+\) )?(\w+)", page)
         return f"{found[1]} {found[2].replace('x', 'times')}"
 
     assert figures == [
+        median("etcd-cluster up"),
+        median("--skip-preview", below="\netcd-cluster up"),
+        median("status"),
         median("create"),
         median("create / plain ssh"),
-        median("an update without a change"),
         median("one setting changed"),
         median("longest gap between writes", below="one setting changed"),
         median("minor upgrade, 3.6 to 3.7"),
