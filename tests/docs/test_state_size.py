@@ -22,7 +22,7 @@ def test_the_sizes_are_those_of_a_real_state_with_todays_launcher():
     deletes = (each["inputs"].get("delete", "") for each in steps_of(state).values())
     steps = sum(map(runs_in_destroy, deletes))
     rest = len(whole.replace(script, ""))
-    text = topics.find("benchmarks/the-script-in-the-state").text
+    text = topics.find("measurements/the-script-in-the-state").text
     figures = [*map(float, re.findall(r"([\d.]+)\s(?:KiB|steps|MiB)", text))]
     measured = len(script) / 2**10, steps, (len(whole) - rest) / 2**20
     assert figures == pytest.approx(measured, rel=0.05, abs=0.1)

@@ -8,7 +8,7 @@ from etcd_component.plan import recovery
 from etcd_component.plan.types import StackPlan
 
 _MEMBER_BYTES: Final = 350 * 1024
-"""What a member adds to the state at most; see docs/reference/benchmarks.md."""
+"""What a member adds to the state at most; see docs/contributing/measurements.md."""
 
 
 def growth(stack: StackPlan) -> int:
