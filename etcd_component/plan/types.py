@@ -261,7 +261,7 @@ class RestorePlan:
     The user must keep their machines from serving the former data.
     """
     declared_scopes: tuple[str, ...]
-    """The prefixes of Patroni's clients. Their election is blocked even if the backup lacks them."""
+    """Prefixes of Patroni's clients. Their election is blocked even if the backup lacks them."""
     known_scopes: tuple[str, ...]
     """The prefixes of the scopes that were found, and of the other declared ones."""
     expected_blocks: tuple[str, ...]

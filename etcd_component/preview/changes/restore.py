@@ -91,9 +91,9 @@ def _effects_on_patroni(restore: RestorePlan) -> Iterator[str]:
     yield "a running primary takes its lock again"
     if blocked := restore.expected_blocks:
         yield Text(
-            "THE ELECTION IS BLOCKED in {scopes}, whose current keys are lost or may be outdated, so"
-            " that no lagging replica becomes the primary. Afterwards, {etcd-cluster:status} says"
-            " how to name the leader",
+            "THE ELECTION IS BLOCKED in {scopes}, whose current keys are lost or may be outdated,"
+            " so that no lagging replica becomes the primary. Afterwards, {etcd-cluster:status}"
+            " says how to name the leader",
             scopes=some_of(blocked, _NAMED_SCOPES),
         )
 

@@ -53,7 +53,9 @@ def _read(call: Call, hints: Collection[str], *, leases: bool, is_stale: bool) -
     terms = {search.term, *map(raft_term, answers.values())}
     term = terms.pop() if len(terms) == 1 else 0
     blocked = parser.find_blocks(search.values)
-    return ScopesReading(tuple(scopes), "", is_stale, term, began, time.monotonic(), skipped, blocked)
+    return ScopesReading(
+        tuple(scopes), "", is_stale, term, began, time.monotonic(), skipped, blocked
+    )
 
 
 def _query_leases(call: Call, servers: Sequence[Server]) -> dict[int, Mapping[str, Any]]:

@@ -35,13 +35,16 @@ from etcd_component.status.findings.operations.unfinished import (
 )
 from etcd_component.status.findings.operations.unformed import bootstrap_findings, login_findings
 from etcd_component.status.findings.postgres.absent_members import absence_findings
+from etcd_component.status.findings.postgres.blocked_election import (
+    block_findings,
+    new_scope_findings,
+)
 from etcd_component.status.findings.postgres.compatibility import (
     learner_findings,
     release_findings,
     time_findings,
 )
 from etcd_component.status.findings.postgres.etcd_faults import alarm_findings, fault_findings
-from etcd_component.status.findings.postgres.blocked_election import block_findings, new_scope_findings
 from etcd_component.status.findings.postgres.leaders import leader_findings
 from etcd_component.status.findings.postgres.missing_keys import reading_findings, unused_findings
 from etcd_component.status.findings.postgres.rejections import rejection_findings

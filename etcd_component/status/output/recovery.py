@@ -72,7 +72,7 @@ def describe_primaries(
 
 
 def _list_scopes(before: ScopesReading, after: ScopesReading) -> list[Scope]:
-    """Return the current scopes, the blocked ones without other keys, and those that have vanished."""
+    """Return the current scopes, the blocked ones without other keys, and the vanished ones."""
     found = {each: Scope(each, name=printable(each)) for each in after.blocked}
     found |= {e.prefix: Scope(e.prefix, name=e.name) for e in before.scopes if e.servers}
     found |= {each.prefix: each for each in after.scopes}
