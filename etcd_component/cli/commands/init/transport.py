@@ -42,6 +42,7 @@ def why_openssh(
     # Try without host key checks first: an unknown host key raises an error before the login's
     # private keys can be seen.
     unchecked = replace(settings, check_host_keys=False)
+    lacks_key = False
     for each in unchecked, settings:
         for node in nodes:
             try:
@@ -50,6 +51,9 @@ def why_openssh(
             except LoginError as error:
                 if problem := error.cured_by_openssh:
                     return problem
+                lacks_key |= each is unchecked
+    if lacks_key:
+        return "no usable SSH key was found yet, and a later one must stay out of the state"
     return ""
 
 

@@ -399,6 +399,8 @@ def test_a_written_project_keeps_its_transport_and_refuses_an_unnamed_key(
     desk, capsys, monkeypatch, request, holder
 ):
     assert desk.init(flags="--files-only") == 0
+    file = Path("site/stacks/Pulumi.prod.yaml")
+    file.write_text(file.read_text().replace("  etcd:sshTransport: openssh\n", ""))
     key = {holder: request.getfixturevalue("own_key").read_text()}
     found = {holder: {"private_key": key[holder], "unnamed_key": "/my/key"}}
     bastion = Login("b.invalid", 22, "me", **found.get("bastion", {}))
@@ -437,6 +439,12 @@ def test_a_personal_key_is_kept_out_of_the_state(desk, capsys):
     assert (
         "The project has etcd:sshTransport: openssh, because your private SSH key would otherwise"
     ) in " ".join(capsys.readouterr().out.split())
+
+
+def test_a_key_that_is_made_after_the_files_is_kept_out_of_the_state_too(desk, capsys):
+    assert desk.init(flags="--files-only") == 0
+    assert written_settings()["etcd:sshTransport"] == "openssh"
+    assert "no usable SSH key was found yet" in " ".join(capsys.readouterr().out.split())
 
 
 def test_the_key_of_a_flag_is_written_in_a_form_that_applies(desk, own_key):
