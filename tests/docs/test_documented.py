@@ -11,7 +11,7 @@ import yaml
 
 from dev.driver.stack import COMMITTED_SUBNET
 from dev.pairs import cert_logins
-from etcd_component.manual import pages, topics
+from etcd_component.manual import pages
 from etcd_component.manual.pages import ROOT
 from etcd_component.shared.backups.backup_names import NAME
 from tests.docs.pages import strings
@@ -70,7 +70,7 @@ def test_each_marked_block_is_run_once():
         *documented.quickstart_and_tasks(subnet),
         *documented.drill(subnet),
         *documented.unit_test_of_a_project(subnet),
-        *steps(topics.find("readme/test-your-program-with-mocks").text),  # in test_readme.py
+        *documented.unit_test_of_a_declared_cluster(),
         *documented.on_a_node(),
         *documented.adoption_from_pigsty(subnet, "~/pigsty", "8e9e05c52164694d"),
         *(
@@ -92,14 +92,20 @@ def test_each_check_has_a_name_of_its_own_and_an_output():
 
 def test_the_tour_of_the_lab():
     todo = documented.tour_of_the_lab(SUBNET)
-    assert outline(todo) == "lab-up eval up stack> edit preview>"
-    assert [step.command for step in todo[2:4]] == ["pulumi up", "pulumi stack output endpoints"]
+    assert outline(todo) == "edit lab-up eval up stack> edit preview>"
+    assert addresses(todo) == {"40", "41"}
+    assert [step.command for step in todo if step.command.startswith("pulumi")] == [
+        "pulumi up",
+        "pulumi stack output endpoints",
+        "pulumi preview --diff",
+    ]
+    assert documented.start_of_patroni_in_the_lab() == "make up"
 
 
 def test_the_quickstart_and_the_tasks():
     todo = documented.quickstart_and_tasks(SUBNET)
     assert outline(todo) == (
-        "uv init cd up export status> edit preview> up status> edit "
+        "uv init cd up export status edit preview> up status> edit "
         "up client client client> tool tool> defrag backup edit up edit up "
         "monitoring edit up destroy stack"
     )

@@ -72,7 +72,7 @@ def test_a_build_machine_leaves_out_no_core_scenario(on_nodes):
 
 def test_each_benefit_of_the_readme_and_task_of_the_index_has_a_feature():
     readme = (ROOT / "README.md").read_text()
-    section = readme.partition("\n## What sets it apart")[2].partition("\n## ")[0]
+    section = readme.partition("\n## ")[0]
     parts = {"clients", "operations", "emergencies", "monitoring"}
     benefits = re.findall(r"(?m)^- (?:\*\*)?([^*.\n]+)", section)
     tasks = [page.topic for page in pages.by_path().values() if page.part in parts]

@@ -1,5 +1,6 @@
 """The code on the page about programs of one's own runs."""
 
+import os
 import re
 import runpy
 import sys
@@ -44,8 +45,15 @@ def test_the_test_of_a_project_names_a_mistake_in_its_inventory(tmp_path):
         follow_the_unit_test(tmp_path)
 
 
+def test_the_test_of_a_declared_cluster_passes_in_a_clone(tmp_path):
+    for name in "etcd_component", "pyproject.toml", "__main__.py":
+        (tmp_path / name).symlink_to(ROOT / name)
+    save, test = documented.unit_test_of_a_declared_cluster()
+    follow([save, test], tmp_path, {"PATH": f"{sys.prefix}/bin:{os.defpath}"})
+
+
 def test_the_program_with_its_monitor_passes_its_test(tmp_path, monkeypatch):
-    test, program, monitor = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
+    test, program, _, monitor = re.findall(r"```python\n(.*?)```", PAGE, re.DOTALL)
     (tmp_path / "__main__.py").write_text(program + monitor)
     (tmp_path / "test.py").write_text(re.sub(r'(?m)^.*config.*|\["etcd"\]', "", test))
     monkeypatch.chdir(tmp_path)

@@ -1,18 +1,17 @@
 """The README, and the functions that read its commands and their outputs."""
 
-import os
 import re
-import sys
 import textwrap
 from pathlib import Path
 
 import pytest
 import yaml
 
+from dev.demo import stack_file
 from dev.driver.stack import lab_stack_text
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.manual import topics
-from tests.live.readme import Step, follow, missing_output, script, steps
+from tests.live.readme import Step, missing_output, script, steps
+from tests.screens import golden
 from tests.support.instructions import documented
 from tests.unit.helpers.model.loading import load_clusters
 
@@ -144,6 +143,31 @@ def test_the_stack_file_is_that_of_the_lab(context):
     assert (len(cluster.instances), warnings) == (3, ())
 
 
+def test_the_lines_of_the_client_are_those_that_the_lab_adds():
+    shown, client, _ = re.findall(r"```yaml\n(.*?)```", README, re.DOTALL)
+    servers = [f"10.10.10.{number}" for number in stack_file.NUMBERS]
+    assert shown + client == stack_file.with_client(shown, servers)
+
+
+def test_the_screens_are_the_golden_files_with_their_commands():
+    found = re.findall(r"(?s)\n\n([^\n]+)\n\n<!-- screen (\S+) -->\n```text\n(.*?)```", README)
+    assert [name for _, name, _ in found] == ["status", "refused-edit"]
+    for introduction, name, shown in found:
+        (command,) = re.findall("`(etcd-cluster .*?)`", introduction)
+        assert f"$ {command}\n{shown}" == golden.screens()[name], f"copy {name}.txt to the README"
+
+
+def test_the_primary_that_the_text_names_leads_in_the_status():
+    (primary,) = re.findall(r"primary here is `(\w+)`", README)
+    assert re.search(rf"scope +leader .*\n +main +{primary} ", README)
+
+
+def test_every_output_is_compared_with_a_real_one_and_has_no_gaps():
+    outputs = re.findall(r"(?s)([^\n]*)\n```text\n(.*?)```", README)
+    assert {marker.split()[1] for marker, _ in outputs} == {"output", "screen"}
+    assert [text for _, text in outputs if "..." in text] == []
+
+
 def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
     figures = re.findall(
         r"[\d.]+ (?:m?s|times)\b", README.partition("## Figures")[2].split("##")[0]
@@ -171,13 +195,6 @@ def test_the_minutes_of_the_two_commands_are_those_of_the_benchmarks():
     table = (ROOT / "docs/reference/benchmarks.md").read_text().partition("## Other costs")[2]
     up, test = (round(float(each)) for each in re.findall(r"([\d.]+) minutes", table))
     assert re.search(rf"{up} minutes.* `make test` takes {test}\.", README)
-
-
-def test_the_unit_test_in_the_readme_passes_with_its_command(tmp_path):
-    for name in "etcd_component", "pyproject.toml", "__main__.py":
-        (tmp_path / name).symlink_to(ROOT / name)
-    save, test = steps(topics.find("readme/test-your-program-with-mocks").text)
-    follow([save, test], tmp_path, {"PATH": f"{sys.prefix}/bin:{os.defpath}"})
 
 
 def test_the_inventory_of_the_reference_has_no_warning(context: BuildContext) -> None:

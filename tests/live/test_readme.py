@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 import pytest
 
+from dev.demo.stack_file import NUMBERS
 from dev.driver.stack import CHECKOUT
 from tests.live.newcomer import NEW, PASSPHRASE, STATE, TRUST, UNLOCK, user
 from tests.live.readme import Step, clone_with_lab, copy_checkout, follow
@@ -17,14 +19,46 @@ __all__ = ["user"]
 pytestmark = pytest.mark.feature("quickstart")
 
 UP = [("Enter your passphrase", PASSPHRASE), ("perform this update?", "yes")]
+HEALTHY = ("etcd: healthy. 3 of 3 voters healthy (quorum 2); 1 may fail", "No drift.")
+FORMED = "Done in cluster etcd: etcd-1, etcd-2 and etcd-3 formed a new cluster."
 
 
-@pytest.mark.core
-def test_the_stack_file_and_the_preview_print_the_documented_output(lab, tmp_path):
+def patroni_runs_and_keeps_its_client(subnet):
+    """Return the steps that lead to the README's status and refusal."""
+    status = (
+        *HEALTHY,
+        "PostgreSQL: healthy. 1 of 1 scope with a leader",
+        *(f"pg-main {subnet}.{number} running current ..." for number in NUMBERS),
+    )
+    refusal = "...Patroni demotes its primary in scope main, because user pg-main is removed;..."
+    return [
+        Step(documented.start_of_patroni_in_the_lab()),
+        Step("etcd-cluster status", status),
+        Step(r"sed -i '/etcd_clients:/,/hosts: \[/d' stacks/Pulumi.three.yaml"),
+        Step("! etcd-cluster up --yes", (refusal,)),
+    ]
+
+
+@pytest.mark.parametrize(
+    "has_cluster",
+    [
+        pytest.param(False, id="in a new clone", marks=pytest.mark.core),
+        pytest.param(True, id="after make up", marks=pytest.mark.slow),
+    ],
+)
+@pytest.mark.timeout(1800)
+def test_the_stack_file_its_client_and_plain_pulumi_work_as_documented(lab, tmp_path, has_cluster):
     name, subnet = f"{lab.naming.name[:7]}t", lab.naming.subnet.replace("10.10.", "10.13.")
+    *create, up, output, edit, preview = documented.tour_of_the_lab(subnet)
+    delivered = f"Client pg-main: delivered its files to {subnet}.40 and {subnet}.41."
+    patroni = patroni_runs_and_keeps_its_client(subnet)
+    if has_cluster:
+        up, start = replace(up, output=(delivered,)), patroni[0]
+        todo = [Step("make up"), *create, up, output, start, edit, preview, *patroni]
+    else:
+        todo = [*create, replace(up, output=(FORMED, delivered)), output, edit, preview, *patroni]
     with clone_with_lab(tmp_path / "checkout", name, subnet) as environment:
-        unasked = environment | {"PULUMI_SKIP_CONFIRMATIONS": "true"}
-        follow(documented.tour_of_the_lab(subnet), tmp_path / "checkout", unasked)
+        follow(todo, tmp_path / "checkout", environment | {"PULUMI_SKIP_CONFIRMATIONS": "true"})
 
 
 @pytest.mark.parametrize(
@@ -49,7 +83,8 @@ def test_commands_in_readme_and_operations_print_the_documented_output(nodes, us
     assert PASSPHRASE not in screen
     screen = user.types(f"{enter}; {up}", UNLOCK, ("Update the stack prod?", "y"))
     assert "formed a new cluster" in "".join(screen.splitlines()[-20:])
-    user.follows(todo[4:])
+    unlock, status, *tasks = todo[4:]
+    user.follows([unlock, replace(status, output=HEALTHY), *tasks])
     assert not (user.home / ".pulumi/credentials.json").exists()
 
 

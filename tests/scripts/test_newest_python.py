@@ -51,8 +51,9 @@ def python(tmp_path_factory):
         ),
     ],
 )
-def test_the_unit_test_in_the_readme_passes(python, call):
-    (source,) = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
+def test_the_documented_unit_test_passes(python, call):
+    page = (ROOT / "docs/programs/own-program.md").read_text()
+    (source,) = re.findall(r"(?s)<!-- file test_program.py -->\n```python\n(.*?)```", page)
     assert output(python, "-c", f"{source}\n{call}", stderr=subprocess.STDOUT) == ""
 
 

@@ -93,8 +93,13 @@ def checks() -> dict[str, Check]:
 
 def tour_of_the_lab(subnet: str) -> list[Step]:
     """The steps of the README on the stack `three`, for a subnet such as `10.10.20`."""
-    sections = ("a-cluster-is-a-stack-file", "preview-a-change")
-    return _steps_in(subnet, "".join(_text(f"../README.md#{each}") for each in sections))
+    return _steps_in(subnet, _text("../README.md#a-cluster-is-a-stack-file"))
+
+
+def start_of_patroni_in_the_lab() -> str:
+    """The command that the README names for it, after the first update."""
+    text = " ".join(_text("../README.md#a-cluster-is-a-stack-file").split())
+    return _only(re.findall("`([^`]+)` then starts Patroni", text))
 
 
 def quickstart_and_tasks(subnet: str, without: tuple[str, ...] = ()) -> list[Step]:
@@ -236,6 +241,11 @@ def s3_policy(bucket: str) -> str:
 def unit_test_of_a_project(subnet: str) -> list[Step]:
     """The steps that test a project from `init` with mocks."""
     return _steps_in(subnet, _text("programs/own-program.md#unit-tests-with-mocks"))
+
+
+def unit_test_of_a_declared_cluster() -> list[Step]:
+    """The steps that save and run a test which contains its program."""
+    return steps(_text("programs/own-program.md#test-a-declared-cluster-with-mocks"))
 
 
 def own_program(subnet: str) -> str:

@@ -17,14 +17,9 @@ class Feature:
 
 FEATURES = {
     "addresses": Feature("new addresses, NAT, IPv6 and host names", ("members",)),
-    "adoption": Feature("taking over a running etcd", ("Adoption in place",)),
+    "adoption": Feature("taking over a running etcd"),
     "backup": Feature(
-        "backups, their targets and their verification",
-        (
-            "Proved backups and restore",
-            "backup",
-            "backup-targets",
-        ),
+        "backups, their targets and their verification", ("backup", "backup-targets")
     ),
     "cert-logins": Feature("logins by certificate", ("certificate-logins",)),
     "certificates": Feature("renewals, and rotations of the CA", ("certificates", "company-ca")),
@@ -56,9 +51,8 @@ FEATURES = {
         "real Patroni with vip-manager",
         (
             "It protects the primary",
-            "It delivers Patroni's files, and checks them",
+            "It delivers Patroni's certificates and login",
             "A restore brings back no old leader key",
-            "The status sees PostgreSQL",
             "patroni",
             "under-patroni",
         ),
@@ -79,9 +73,7 @@ FEATURES = {
     "release-0.9": Feature("a stack of that release is continued"),
     "release-0.10": Feature("a stack of that release is continued"),
     "release-0.11": Feature("a stack of that release is continued"),
-    "restore": Feature(
-        "restores from a backup, a file or a survivor", ("Proved backups and restore", "restore")
-    ),
+    "restore": Feature("restores from a backup, a file or a survivor", ("restore",)),
     "revocation": Feature("taking access away", ("access",)),
     "root-password": Feature("root's password", ("access",)),
     "secrets": Feature("no secret in output, state, processes or journals"),
