@@ -219,7 +219,7 @@ INPUTS = {
     "host_key": HOST_KEY,
     "private_key": PRIVATE_KEY,
     "root_password": "of root",
-    "password": "of {{pg}}",
+    "password": "of {{p!g}}",
     "ca_cert": CA.pem,
     "ca_key": unlocked(CA.key),
     "passphrase": "correct horse battery staple",
