@@ -41,6 +41,7 @@ TOO_DEEP: Final = f"mappings and lists are nested deeper than the limit of {MAX_
 
 _YAML: Final = "tag:yaml.org,2002:"
 _QUOTE: Final = "use text as the key; quote a value that begins with {{"
+_FLATTEN: Final = "use fewer levels"
 _MERGE: Final = f"{_YAML}merge"
 _NUMBER: Final = re.compile(r"[-+]?(?:0|[1-9][0-9]{0,18})(?P<fraction>\.[0-9]{1,18})?")
 _TEXT: Final = f"{_YAML}str"
@@ -167,6 +168,10 @@ def compose(
         problem = f"the character {chr(error.character)!r} is not allowed in YAML"
         raise BadSyntax(line, problem, "delete it") from None
     except yaml.MarkedYAMLError as error:
+        # libyaml reads ahead of its events, and so may reach its own limit before ours.
+        if "maximum nesting" in str(error.problem):
+            line = error.problem_mark.line + 1 if error.problem_mark else 1
+            raise Unreadable(line, TOO_DEEP, _FLATTEN) from None
         raise _syntax_error(encoded, error) from None
     except UnicodeDecodeError:  # The %XX escapes of a tag are not UTF-8.
         tag = re.search(rb"!\S*%[89a-fA-F]", encoded)
@@ -318,7 +323,7 @@ class _Composer:
         if depth > self._deepest:
             self._deepest = depth
             if depth > MAX_DEPTH:
-                raise Unreadable(_line(event), TOO_DEEP, "use fewer levels")
+                raise Unreadable(_line(event), TOO_DEEP, _FLATTEN)
 
 
 Duplicates = list[tuple[tuple[str, ...], int]]

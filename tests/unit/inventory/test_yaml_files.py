@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+from collections import ChainMap
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -147,18 +148,20 @@ MAPPINGS = st.dictionaries(NAMES, st.integers(0, 9), max_size=3)
 
 @settings(max_examples=60)
 @given(st.lists(st.tuples(MAPPINGS, st.lists(st.integers(0, 9), max_size=3)), max_size=6))
-def test_mappings_are_merged_as_by_pyyaml(
+def test_own_keys_win_a_merge_and_then_those_of_the_earliest_source(
     tmp_path: Path, mappings: list[tuple[dict[str, int], list[int]]]
 ) -> None:
-    lines = []
+    """That is YAML's rule. PyYAML 6.0.5 breaks it if one source has merged another."""
+    lines, expected = [], {}
     for number, (own, sources) in enumerate(mappings):
-        merged = [f"*m{source % number}" for source in sources if number]
-        pairs = [f"<<: [{', '.join(merged)}]"] if merged else []
+        merged = [f"m{source % number}" for source in sources if number]
+        expected[f"m{number}"] = dict(ChainMap(own, *(expected[name] for name in merged)))
+        pairs = [f"<<: [{', '.join(f'*{name}' for name in merged)}]"] if merged else []
         pairs += [f"{name}: {value}" for name, value in own.items()]
         lines.append(f"m{number}: &m{number} {{{', '.join(pairs)}}}\n")
     file = tmp_path / "inventory.yml"
     file.write_text("".join(lines))
-    assert inventory.read_file(file) == (yaml.safe_load(file.read_text()) or {})
+    assert inventory.read_file(file) == expected
 
 
 # --- errors
