@@ -37,11 +37,14 @@ An ordinary inventory has six levels, and far deeper nesting would exhaust Pytho
 """
 
 SPLIT: Final = "split the inventory among several stacks"
-TOO_DEEP: Final = f"mappings and lists are nested deeper than the limit of {MAX_DEPTH} levels"
+TOO_DEEP: Final = (
+    f"mappings and lists are nested deeper than the limit of {MAX_DEPTH} levels",
+    "use fewer levels",
+)
+"""The problem and its fix."""
 
 _YAML: Final = "tag:yaml.org,2002:"
 _QUOTE: Final = "use text as the key; quote a value that begins with {{"
-_FLATTEN: Final = "use fewer levels"
 _MERGE: Final = f"{_YAML}merge"
 _NUMBER: Final = re.compile(r"[-+]?(?:0|[1-9][0-9]{0,18})(?P<fraction>\.[0-9]{1,18})?")
 _TEXT: Final = f"{_YAML}str"
@@ -168,10 +171,6 @@ def compose(
         problem = f"the character {chr(error.character)!r} is not allowed in YAML"
         raise BadSyntax(line, problem, "delete it") from None
     except yaml.MarkedYAMLError as error:
-        # libyaml reads ahead of its events, and so may reach its own limit before ours.
-        if "maximum nesting" in str(error.problem):
-            line = error.problem_mark.line + 1 if error.problem_mark else 1
-            raise Unreadable(line, TOO_DEEP, _FLATTEN) from None
         raise _syntax_error(encoded, error) from None
     except UnicodeDecodeError:  # The %XX escapes of a tag are not UTF-8.
         tag = re.search(rb"!\S*%[89a-fA-F]", encoded)
@@ -190,9 +189,11 @@ def _pausing_garbage_collection() -> Iterator[None]:
             gc.enable()
 
 
-def _syntax_error(encoded: bytes, error: Any) -> BadSyntax:
+def _syntax_error(encoded: bytes, error: Any) -> Unreadable:
     """Return libyaml's error with a fix. Its texts have nothing of the file."""
     mark, problem, fix = error.problem_mark, error.problem, "correct the line"
+    if "maximum nesting" in problem:  # libyaml reads ahead, and so may reach its own limit first.
+        return Unreadable(mark.line + 1, *TOO_DEEP)
     # Use the line and column of the mark, because its index mixes bytes and characters.
     line = b"".join(encoded.split(b"\n", mark.line + 1)[mark.line : mark.line + 1]).decode()
     if "\t" in line[: mark.column + 1]:
@@ -323,7 +324,7 @@ class _Composer:
         if depth > self._deepest:
             self._deepest = depth
             if depth > MAX_DEPTH:
-                raise Unreadable(_line(event), TOO_DEEP, _FLATTEN)
+                raise Unreadable(_line(event), *TOO_DEEP)
 
 
 Duplicates = list[tuple[tuple[str, ...], int]]

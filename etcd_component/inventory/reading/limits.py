@@ -33,7 +33,7 @@ MAX_FOLDER_BYTES: Final = 64 * 1024**2
 def find_violation(tree: Mapping[Any, Any]) -> tuple[str, str] | None:
     """Return the problem and the fix if the groups of an inventory exceed a limit."""
     if _is_too_deep(tree):
-        return TOO_DEEP, "use fewer levels"
+        return TOO_DEEP
     groups, hosts, instances = set[Any](), 0, 0
     pending = [tree]
     while pending:
