@@ -45,6 +45,18 @@ TOO_DEEP: Final = (
 
 _YAML: Final = "tag:yaml.org,2002:"
 _QUOTE: Final = "use text as the key; quote a value that begins with {{"
+_KNOWN_ERRORS: Final = {
+    "Unicode character escape": (
+        "an escape is not a valid character",
+        "write the character itself",
+    ),
+    "unexpected ':'": (None, "write a space after the colon, or put the text in quotes"),
+    "mapping values are not allowed": (
+        None,
+        "check the indentation and the colon of the line before, or quote a text with `: `",
+    ),
+}
+"""By the words of libyaml's error: the problem, if those words are unclear, and the fix."""
 _MERGE: Final = f"{_YAML}merge"
 _NUMBER: Final = re.compile(r"[-+]?(?:0|[1-9][0-9]{0,18})(?P<fraction>\.[0-9]{1,18})?")
 _TEXT: Final = f"{_YAML}str"
@@ -202,12 +214,9 @@ def _syntax_error(encoded: bytes, error: Any) -> Unreadable:
         problem, fix = "the line is not indented like those before it", "align it with its siblings"
     elif "tag" in f"{error.context} {problem}":
         problem, fix = _BAD_TAG
-    elif "Unicode character escape" in problem:
-        problem, fix = "an escape is not a valid character", "write the character itself"
-    elif "unexpected ':'" in problem:
-        fix = "write a space after the colon, or put the text in quotes"
-    elif "mapping values are not allowed" in problem:
-        fix = "check the indentation and the colon of the line before, or quote a text with `: `"
+    elif known := [each for words, each in _KNOWN_ERRORS.items() if words in problem]:
+        plain_problem, fix = known[0]
+        problem = plain_problem or problem
     return BadSyntax(mark.line + 1, f"it is not valid YAML: {problem}", fix)
 
 
