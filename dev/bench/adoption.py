@@ -23,7 +23,7 @@ def adopt(site: Site) -> Figures:
         for name, settings in (("adopt", {}), ("restart", CHANGE)):
             site.configure(SIZE, None, etcd_adopt=former.cluster_id, **settings)
             with site.restarting(SIZE):
-                figures |= under_writes(name, site, former.client(), site.start_up)
+                figures |= under_writes(name, site, former.client(), site.start_up_with_preview)
     return figures
 
 

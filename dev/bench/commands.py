@@ -7,7 +7,7 @@ from functools import partial
 from statistics import median
 
 from dev.bench.process import measure
-from dev.bench.site import SIZE, Site
+from dev.bench.site import SIZE, UP_WITH_PREVIEW, Site
 from dev.bench.table import Columns, Figures, figures_table, spread, table
 from dev.bench.turns import in_turns
 from dev.clients.gateway import Access, Member
@@ -133,7 +133,7 @@ def _time_updates(site: Site) -> Figures:
         figures = {
             _BARE_UPDATE: site.up().seconds,
             "pulumi preview": site.pulumi("preview").seconds,
-            "pulumi up": site.pulumi("up", "--yes").seconds,
+            "pulumi up": site.pulumi(*UP_WITH_PREVIEW).seconds,
         }
         _time(site, "up", "--yes", "--skip-preview")
         return {**figures, "etcd-cluster up": _time(site, "up", "--yes")}

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from dev.bench import adoption, bare, defrag
-from dev.bench.site import CHANGE, SIZE, SIZES, Site
+from dev.bench.site import CHANGE, SIZE, SIZES, UP_WITH_PREVIEW, Site
 from dev.bench.table import Columns, Figures, figures_table
 from dev.bench.turns import in_turns, noted
 from dev.bench.writing import rows_of, under_writes
@@ -41,6 +41,7 @@ _ROWS = (
 
 _LEGEND = """\
 Medians (minimum-maximum). A ratio is taken within each run. No acknowledged write was lost.
+Each update and the destroy include their preview.
 away         the round trip of SSH alone; the nodes are close to each other and to the archive
 plain ssh    one ssh to each machine in parallel, with a script that downloads etcd, writes the
              same files, starts etcd and enables RBAC, without any checks
@@ -83,7 +84,7 @@ def _steps(site: Site, size: int, *, is_whole: bool) -> Iterator[Figures]:
     for name, settings in (("upgrade", {}), ("change", CHANGE)):
         site.configure(size, None, **settings)
         with site.restarting(size):
-            yield under_writes(name, site, access, site.start_up)
+            yield under_writes(name, site, access, site.start_up_with_preview)
     if size == SIZE:
         site.lab.up(5)
         yield _change_members("grow", site, access, 5, {})
@@ -94,11 +95,11 @@ def _steps(site: Site, size: int, *, is_whole: bool) -> Iterator[Figures]:
         yield _change_members("replace", site, access, SIZE, {2: {"etcd_lost": True}, 4: {}})
     if is_whole:
         yield defrag.defragment(site, access)
-    yield {"destroy": site.pulumi("destroy", "--yes", "--skip-preview").seconds}
+    yield {"destroy": site.pulumi("destroy", "--yes").seconds}
     yield {"bare": bare.put_cluster(site, size)}
     yield {"create": _create(site, size)}
     with site.restarting(0):
-        yield {"no change": site.up().seconds}
+        yield {"no change": site.pulumi(*UP_WITH_PREVIEW).seconds}
     with site.lab.delayed_ssh(_ROUND_TRIP_MS):
         yield {"far create": _create(site, size)}
     if size == SIZE and is_whole:
@@ -110,10 +111,10 @@ def _change_members(
 ) -> Figures:
     time.sleep(_CONNECTED_SECONDS)
     site.configure(size, hosts, **CHANGE)
-    return under_writes(name, site, access, site.start_up)
+    return under_writes(name, site, access, site.start_up_with_preview)
 
 
 def _create(site: Site, size: int) -> float:
     """Create the stack with an empty state on new machines, and return the seconds."""
     site.start_over(size)
-    return site.up().seconds
+    return site.pulumi(*UP_WITH_PREVIEW).seconds

@@ -31,6 +31,8 @@ SIZES: Mapping[int, str] = {1: "one", 3: "three", 5: "five"}
 CHANGE: dict[str, Any] = {"etcd_snapshot_count": 20000}
 """A setting with a value that needs a restart of each member."""
 
+UP_WITH_PREVIEW = ("up", "--yes")
+
 _LAB = "bench:10.10.15"
 """The name and the subnet of the lab, unless ETCD_BENCH_LAB has others."""
 _STACK = "bench"
@@ -187,6 +189,10 @@ class Site:
     def start_up(self) -> Run:
         """Start `pulumi up`, as `make up` runs it."""
         return self.stack.started("up", "--yes", "--skip-preview")
+
+    def start_up_with_preview(self) -> Run:
+        """Start `pulumi up`, as people type it."""
+        return self.stack.started(*UP_WITH_PREVIEW)
 
     def up(self) -> Measured:
         """Settle, and measure an update."""
