@@ -23,8 +23,13 @@ HEALTHY = ("etcd: healthy. 3 of 3 voters healthy (quorum 2); 1 may fail", "No dr
 FORMED = "Done in cluster etcd: etcd-1, etcd-2 and etcd-3 formed a new cluster."
 
 
-def patroni_runs_and_keeps_its_client(subnet):
-    """Return the steps that lead to the README's status and refusal."""
+def tour_in_a_new_clone(subnet, delivered):
+    *create, up, output, edit, preview = documented.tour_of_the_lab(subnet)
+    return [*create, replace(up, output=(FORMED, delivered)), output, edit, preview]
+
+
+def tour_after_make_up_and_under_patroni(subnet, delivered):
+    *create, up, output, edit, preview = documented.tour_of_the_lab(subnet)
     status = (
         *HEALTHY,
         "PostgreSQL: healthy. 1 of 1 scope with a leader",
@@ -32,7 +37,13 @@ def patroni_runs_and_keeps_its_client(subnet):
     )
     refusal = "...Patroni demotes its primary in scope main, because user pg-main is removed;..."
     return [
+        Step("make up"),
+        *create,
+        replace(up, output=(delivered,)),
+        output,
         Step(documented.start_of_patroni_in_the_lab()),
+        edit,
+        preview,
         Step("etcd-cluster status", status),
         Step(r"sed -i '/etcd_clients:/,/hosts: \[/d' stacks/Pulumi.three.yaml"),
         Step("! etcd-cluster up --yes", (refusal,)),
@@ -40,23 +51,16 @@ def patroni_runs_and_keeps_its_client(subnet):
 
 
 @pytest.mark.parametrize(
-    "has_cluster",
+    "tour",
     [
-        pytest.param(False, id="in a new clone", marks=pytest.mark.core),
-        pytest.param(True, id="after make up", marks=pytest.mark.slow),
+        pytest.param(tour_in_a_new_clone, marks=pytest.mark.core),
+        pytest.param(tour_after_make_up_and_under_patroni, marks=pytest.mark.slow),
     ],
 )
 @pytest.mark.timeout(1800)
-def test_the_stack_file_its_client_and_plain_pulumi_work_as_documented(lab, tmp_path, has_cluster):
+def test_the_stack_file_its_client_and_plain_pulumi_work_as_documented(lab, tmp_path, tour):
     name, subnet = f"{lab.naming.name[:7]}t", lab.naming.subnet.replace("10.10.", "10.13.")
-    *create, up, output, edit, preview = documented.tour_of_the_lab(subnet)
-    delivered = f"Client pg-main: delivered its files to {subnet}.40 and {subnet}.41."
-    patroni = patroni_runs_and_keeps_its_client(subnet)
-    if has_cluster:
-        up, start = replace(up, output=(delivered,)), patroni[0]
-        todo = [Step("make up"), *create, up, output, start, edit, preview, *patroni]
-    else:
-        todo = [*create, replace(up, output=(FORMED, delivered)), output, edit, preview, *patroni]
+    todo = tour(subnet, f"Client pg-main: delivered its files to {subnet}.40 and {subnet}.41.")
     with clone_with_lab(tmp_path / "checkout", name, subnet) as environment:
         follow(todo, tmp_path / "checkout", environment | {"PULUMI_SKIP_CONFIRMATIONS": "true"})
 
