@@ -1,12 +1,12 @@
 """The package on a workstation with the newest Python, with the locked dependencies."""
 
 import os
-import re
 import subprocess
 
 import pytest
 
 from tests.scripts.host import ROOT
+from tests.support.instructions import documented
 from tests.support.packages.conda import NEWEST_PYTHON, conda
 
 IMPORT_ALL = """
@@ -51,9 +51,10 @@ def python(tmp_path_factory):
         ),
     ],
 )
-def test_the_documented_unit_test_passes(python, call):
-    page = (ROOT / "docs/programs/own-program.md").read_text()
-    (source,) = re.findall(r"(?s)<!-- file test_program.py -->\n```python\n(.*?)```", page)
+def test_the_documented_unit_test_passes(python, call, tmp_path):
+    save, _ = documented.unit_test_of_a_declared_cluster()
+    subprocess.check_call(["bash", "-c", save.command], cwd=tmp_path)
+    source = (tmp_path / "test_program.py").read_text()
     assert output(python, "-c", f"{source}\n{call}", stderr=subprocess.STDOUT) == ""
 
 
