@@ -19,8 +19,17 @@ COMMITS: Final = {
 }
 """The commit of each release."""
 
+FORMATS: Final = ("0.1", "0.2", "0.3", "0.7", "0.9")
+"""The releases that introduced a stored format."""
+
 _CHECKOUT: Final = Path(__file__).parents[1]
 _PROGRAM: Final = ("Pulumi.yaml", "__main__.py", "etcd_component")
+
+
+def newest_format_of(release: str) -> str:
+    """The newest format that a release writes."""
+    releases = [*COMMITS]
+    return [each for each in FORMATS if releases.index(each) <= releases.index(release)][-1]
 
 
 def commit_of(release: str) -> str:

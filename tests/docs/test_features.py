@@ -10,6 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from dev import released
 from etcd_component.manual import pages
 from tests.support.plugins.features import FEATURES
 
@@ -80,19 +81,23 @@ def test_each_benefit_of_the_readme_and_task_of_the_index_has_a_feature():
     assert {*benefits, *tasks} == covered, "update `in_readme` in tests/support/plugins/features.py"
 
 
-def test_each_release_has_a_feature():
+def test_each_release_has_its_commit_and_each_format_has_a_feature():
     releases = re.findall(r"(?m)^## (\d+\.\d+)", (ROOT / "CHANGELOG.md").read_text())
-    covered = {name for name in FEATURES if name.startswith("release-")}
-    assert {f"release-{release}" for release in releases} == covered
+    assert {*releases} == released.COMMITS.keys()
+    page = (ROOT / "docs/reference/upgrading.md").read_text()
+    formats = re.findall(r"(?m)^\| (\d+\.\d+) \| release ", page)
+    assert formats == [*released.FORMATS]
+    covered = {name for name in FEATURES if name.startswith("format-")}
+    assert {f"format-{each}" for each in formats} == covered
 
 
 def test_features_select_their_core_scenarios_and_their_slow_tests(on_nodes, tmp_path):
     files = [f"tests/live/test_{name}.py" for name in ("fence", "released", "story")]
-    chosen = collect(tmp_path, "--feature=fence,release-0.3", *files)
+    chosen = collect(tmp_path, "--feature=fence,format-0.3", *files)
     fence = [test for test in on_nodes if test.name.startswith(files[0])]
     assert {"core", "slow"} <= {marker for test in fence for marker in test.markers}
     assert all(test in chosen for test in fence)
-    assert [test.features for test in chosen if test not in fence] == [["release-0.3"]]
+    assert [test.features for test in chosen if test not in fence] == [["format-0.3"]]
 
 
 @pytest.mark.parametrize(

@@ -157,7 +157,7 @@ def test_patroni_with_an_old_urllib3_tries_the_url_of_3_7_and_goes_on(project, p
         assert "KeyError" not in journal(pair.lab, number, "patroni")
 
 
-@pytest.mark.feature("release-0.10")
+@pytest.mark.feature("format-0.9")
 @pytest.mark.parametrize(
     ("version", "clients", "before"),
     [("3.5.35", PATRONI, HIDDEN), ("3.6.16", {}, (True, "https://")), ("3.7.3", PATRONI, HIDDEN)],

@@ -96,7 +96,7 @@ def test_a_destroy_leaves_packages_that_others_depend_on(nodes, project, machine
     assert installed(machines) == [OLD] * 3
 
 
-@pytest.mark.feature("install", "release-0.5")
+@pytest.mark.feature("install", "format-0.3")
 def test_nodes_of_release_0_5_get_the_hold_without_a_restart(nodes, project, connect, machines):
     rpm, pigsty, _ = machines
     theirs = holds(machines)

@@ -15,7 +15,7 @@ from tests.live.hosts import names, write_hosts
 from tests.live.release import record
 from tests.support.instructions.renames import follow_renames
 
-pytestmark = pytest.mark.feature("release-0.1")
+pytestmark = pytest.mark.feature("format-0.1")
 
 KEPT = (
     *("endpoints", "client_urls", "members", "ca_cert", "client_cert", "client_key"),
