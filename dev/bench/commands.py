@@ -6,7 +6,6 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from statistics import median
 
-from dev.bench.process import measure
 from dev.bench.site import SIZE, UP_WITH_PREVIEW, Site
 from dev.bench.table import Columns, Figures, figures_table, spread, table
 from dev.bench.turns import in_turns
@@ -115,7 +114,9 @@ def write_keys(access: Access) -> None:
 
 
 def _time_all(site: Site) -> Figures:
-    figures = {name: _time(site, name, *arguments) for name, arguments in _COMMANDS.items()}
+    figures = {
+        name: site.command(name, *arguments).seconds for name, arguments in _COMMANDS.items()
+    }
     # All ratios of a run rest on this figure, so take it more than once.
     exports = [site.pulumi(*_EXPORT.split()).seconds for _ in range(3)]
     plain = site.pulumi(*_PLAIN_EXPORT.split()).seconds
@@ -135,10 +136,5 @@ def _time_updates(site: Site) -> Figures:
             "pulumi preview": site.pulumi("preview").seconds,
             "pulumi up": site.pulumi(*UP_WITH_PREVIEW).seconds,
         }
-        _time(site, "up", "--yes", "--skip-preview")
-        return {**figures, "etcd-cluster up": _time(site, "up", "--yes")}
-
-
-def _time(site: Site, name: str, *arguments: str) -> float:
-    site.settle()
-    return measure(site.stack.started_action(name, last=arguments)).seconds
+        site.command("up", "--yes", "--skip-preview")
+        return {**figures, "etcd-cluster up": site.command("up", "--yes").seconds}

@@ -26,6 +26,7 @@ _ROWS = (
     (f"create, {_ROUND_TRIP_MS} ms away", "far create", "s"),
     ("  far / near", "far create / create", "x"),
     ("an update without a change", "no change", "s"),
+    ("the status", "status", "s"),
     *rows_of(f"minor upgrade, {minor_of(PREVIOUS)} to {minor_of(DEFAULT)}", "upgrade"),
     *rows_of("one setting changed", "change"),
     ("  writes acknowledged", "change writes", ""),
@@ -100,6 +101,8 @@ def _steps(site: Site, size: int, *, is_whole: bool) -> Iterator[Figures]:
     yield {"create": _create(site, size)}
     with site.restarting(0):
         yield {"no change": site.pulumi(*UP_WITH_PREVIEW).seconds}
+    if is_whole:
+        yield {"status": site.command("status").seconds}
     with site.lab.delayed_ssh(_ROUND_TRIP_MS):
         yield {"far create": _create(site, size)}
     if size == SIZE and is_whole:

@@ -186,6 +186,11 @@ class Site:
         self.settle()
         return measure(self.stack.started(*argv))
 
+    def command(self, name: str, *arguments: str) -> Measured:
+        """Settle, and measure a command of `etcd-cluster` on the stack."""
+        self.settle()
+        return measure(self.stack.started_action(name, last=arguments))
+
     def start_up(self) -> Run:
         """Start `pulumi up`, as `make up` runs it."""
         return self.stack.started("up", "--yes", "--skip-preview")
