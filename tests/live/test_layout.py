@@ -1,8 +1,9 @@
-"""Two clusters on the same nodes, IPv6 addresses, and host names."""
+"""Two clusters on the same nodes, low ports, IPv6 addresses, and host names."""
 
 from __future__ import annotations
 
 import contextlib
+import re
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
@@ -14,7 +15,7 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process, shell, traces
 from tests.live.certificates import assert_two_clusters
-from tests.live.conftest import Connect
+from tests.live.conftest import Connect, inventory
 from tests.live.hosts import group
 
 pytestmark = [pytest.mark.feature("addresses"), pytest.mark.slow]
@@ -23,6 +24,25 @@ pytestmark = [pytest.mark.feature("addresses"), pytest.mark.slow]
 def client_of(stack: Stack, name: str, etcdctl: Path) -> EtcdctlClient:
     """A client of one of the stack's clusters."""
     return EtcdctlClient(stack.client_environment(name), etcdctl)
+
+
+@pytest.mark.feature("preflight")
+def test_a_low_port_is_refused_until_the_advised_sysctl_is_set(nodes, project, connect, request):
+    stack = project.running(inventory(nodes, 1))
+    connect(stack)("put", "/before", "1")
+    before = process(nodes, FIRST)
+
+    stack.edit(etcd_port=443)
+    refusal = " ".join(stack.up(check=False).text.split())
+    name, value = re.search(r"set the sysctl (\S+) to (\d+)", refusal).groups()
+    assert process(nodes, FIRST) == before
+
+    sysctl = ["ip", "netns", "exec", nodes.naming.namespace(FIRST), "sysctl"]
+    request.addfinalizer(lambda: subprocess.check_call([*sysctl, f"{name}=1024"]))
+    subprocess.check_call([*sysctl, f"{name}={value}"])
+    stack.up()
+    assert stack.output("endpoints") == [f"{nodes.address(0)}:443"]
+    assert connect(stack)("get", "/before", "--print-value-only").strip() == "1"
 
 
 @pytest.mark.feature("several-clusters")

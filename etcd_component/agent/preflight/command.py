@@ -46,6 +46,7 @@ _CHECKS: tuple[_Check, ...] = (
     network.listen_address,
     network.source_address,
     network.ports,
+    network.privileged_ports,
     network.exporter_port,
     firewall.own_ports,
     firewall.ssh_limit,

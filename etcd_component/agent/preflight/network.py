@@ -208,6 +208,22 @@ def ports(subject: Subject) -> Iterator[MachineFinding]:
         yield MachineFinding(f"the {what} port {port} is in use by {holder}", fix)
 
 
+def privileged_ports(subject: Subject) -> Iterator[MachineFinding]:
+    """Check that the kernel lets etcd listen on each port that the member does not have yet."""
+    options, claimed, lowest = subject.options, subject.claimed, host.first_unprivileged_port()
+    present = {claimed.client_port, claimed.peer_port} if claimed and subject.has_joined else ()
+    new = {options.client_port, options.peer_port}.difference(present)
+    if low := [each for each in new if each < lowest]:
+        fix = Text(
+            "choose ports from {lowest} on in the {inventory}, or set the sysctl"
+            " net.ipv4.ip_unprivileged_port_start to {port}, also in /etc/sysctl.d",
+            lowest=lowest,
+            port=min(low),
+        )
+        problem = f"etcd has no privileges, so it cannot listen on the port {min(low)}"
+        yield MachineFinding(problem, by_hand(Action.OTHER, fix))
+
+
 def exporter_port(subject: Subject) -> Iterator[Message]:
     """Warn if a program other than this instance's exporter uses the port for node metrics."""
     port = subject.options.exporter_port

@@ -85,6 +85,12 @@ def available_memory_mib() -> int:
     return as_number(kib) >> 10
 
 
+def first_unprivileged_port() -> int:
+    """Return the lowest port on which a process without privileges may listen."""
+    setting = files.read_text(PROC / "sys/net/ipv4/ip_unprivileged_port_start")
+    return int(setting or 1024)
+
+
 def size_bytes(path: Path) -> int:
     """Return the size of the file system in bytes; 0 if unknown."""
     try:

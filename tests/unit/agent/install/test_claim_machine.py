@@ -13,6 +13,7 @@ from etcd_component.agent.member.units import boot_drop_in, services
 from etcd_component.agent.preflight import fapolicyd
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
+from etcd_component.agent.system import host
 from etcd_component.shared.adoption.adoption_record import SWITCHING, NodeAdoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
@@ -54,6 +55,8 @@ def test_preflight_command_fails_with_a_finding(system):
         ("--address 10.0.0.5", "add 10.0.0.1 to etcd_cert_names"),
         ("--listen-address 10.0.0.9", "the listen address 10.0.0.9 is not on this machine"),
         ("--moved-from 10.0.0.9", "was a member on 10.0.0.9, and its data is not in"),
+        ("--client-port 443", "etcd has no privileges, so it cannot listen on the port 443"),
+        ("--peer-port 1023", "etcd has no privileges, so it cannot listen on the port 1023"),
         ("--method preinstalled", "`etcd` is not on root's PATH"),
         (f"--quota {1 << 59}", "would be full before etcd stops writing"),
         ("--clock 1", "s ahead of the machine that runs Pulumi"),
@@ -61,6 +64,21 @@ def test_preflight_command_fails_with_a_finding(system):
 )
 def test_machine_is_not_claimed_with_settings_that_do_not_fit_it(system, options, message):
     system.refuses(claim(system, options), message)
+
+
+def test_a_low_port_passes_only_while_the_kernel_allows_it(system):
+    setting = host.PROC / "sys/net/ipv4/ip_unprivileged_port_start"
+    system.write(setting, "443\n")
+    system.run(claim(system, "--client-port 443"))
+    system.write(setting, "1024\n")
+    system.refuses(claim(system, "--client-port 443"), "cannot listen on the port 443")
+
+
+def test_a_member_keeps_the_ports_that_it_has(joined):
+    """A drop-in of the user may give it the privilege."""
+    joined.write(host.PROC / "sys/net/ipv4/ip_unprivileged_port_start", "3000\n")
+    joined.run(claim(joined))
+    joined.refuses(claim(joined, "--client-port 2479"), "cannot listen on the port 2479")
 
 
 def neighbour(node, port, data):
