@@ -160,6 +160,21 @@ def test_a_replacement_waits_until_patroni_knows_the_member_that_it_reaches(pair
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(1200)
+def test_a_restart_waits_until_patroni_knows_the_member_that_it_reaches(pair, nodes, project):
+    stack = start_with_hosts(project, pair)
+    primary, _ = leader_and_replica(pair)
+    declare(stack, pair, 1, 2, 3, 4)
+    stack.up()
+
+    with close_ports(pair, primary, 2, 3), same_primary(pair):
+        declare(stack, pair, 1, 2, 3, 4, etcd_snapshot_count=20000)
+        stack.save_plan()
+        done = words(stack.up(seconds=700))
+        assert re.search(r"the restart of etcd-1 waits \d+ s, .* may not know etcd-4 yet", done)
+
+
+@pytest.mark.slow
 def test_a_yaml_program_keeps_that_member_too(pair, nodes, project, tmp_path):
     subprocess.run([CHECKOUT / "dev" / "engine" / "get", "yaml"], check=True)
     stack = ExampleStack(example("examples/yaml", project, tmp_path), "firewall")

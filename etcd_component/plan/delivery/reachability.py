@@ -19,7 +19,7 @@ from etcd_component.plan.delivery.reachability_types import (
 )
 from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import LoginsView
-from etcd_component.plan.patroni import known_members
+from etcd_component.plan.patroni import departures, judge, known_members
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
 from etcd_component.plan.types import ClusterPlan, MemberAction, StackPlan, names_of
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
@@ -28,6 +28,9 @@ from etcd_component.shared.protocol.delivery import DeliveryReport, Probe
 Reports = Mapping[str, Mapping[str, DeliveryReport]]
 """The reports of servers, by client and address."""
 REMOVAL = "removal"
+_CHANGES_WITH_WAIT = {
+    each.value: each for each in (DepartureKind.NEW_ENDPOINT, DepartureKind.RESTART)
+}
 
 
 def find_guarded_removal(stack: StackPlan, plan: ClusterPlan) -> Departure | None:
@@ -181,6 +184,21 @@ def _judge_probe(
     return Reach(scope, is_primary, address, reached, failures, unlisted, probe.uses_proxies)
 
 
+def departures_behind_firewalls(stack: StackPlan, plan: ClusterPlan) -> Iterator[Departure]:
+    """Yield the restarts and moves as seen by each Patroni that reaches only some of the voters.
+
+    It may not have learnt yet of those that it reaches. A removal has its own check, after the
+    joins.
+    """
+    nodes = {each.name: each.node for each in (*plan.cluster.voters, *plan.leaving)}
+    for step, seen in find_interruptions(stack, plan, recovery.classify(stack, plan)):
+        if change := _CHANGES_WITH_WAIT.get(step.noun):
+            for reach in seen.excluding(plan.cluster.settings.accept_demotion).reaches:
+                if judge.harms_member(step.harm, reach.scope, is_primary=reach.is_primary):
+                    usable = {name: nodes.get(name) for name in reach.fallbacks(step.voters)}
+                    yield from departures.among(plan, change, step.voters, usable)
+
+
 def compute_wait_for_reached_voter(removal: Departure, check: RemovalCheck) -> Wait | None:
     """Return the time until each Patroni knows one of the remaining voters that it can reach.
 
@@ -188,13 +206,8 @@ def compute_wait_for_reached_voter(removal: Departure, check: RemovalCheck) -> W
     """
     waits = []
     for reach in check.seen.reaches:
-        usable = {name: node for name, node in removal.others.items() if name in reach.reached}
-        if (
-            usable
-            and reach.failures
-            and not reach.uses_proxies
-            and not {*removal.going}.isdisjoint(reach.reached)
-        ):
+        fallbacks = reach.fallbacks(removal.going)
+        if usable := {name: node for name, node in removal.others.items() if name in fallbacks}:
             narrowed = replace(removal, others=usable)
             waits.append(known_members.compute_wait(narrowed, [reach.scope], check.endpoints))
     needed = (each for each in waits if each and each.seconds)

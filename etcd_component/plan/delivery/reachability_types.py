@@ -56,6 +56,15 @@ class Reach:
         misses_others = any(name not in voters for name in (*self.failures, *self.unlisted))
         return {*self.reached} <= {*voters} and misses_others
 
+    def fallbacks(self, voters: Collection[str]) -> tuple[str, ...]:
+        """Return the voters of which a Patroni behind a firewall must know one when `voters` go.
+
+        The result is empty if it reaches every voter or none of `voters`, or never learns of any.
+        """
+        if not self.failures or self.uses_proxies or {*voters}.isdisjoint(self.reached):
+            return ()
+        return tuple(name for name in self.reached if name not in voters)
+
     def without(self, names: Collection[str]) -> "Reach":
         """Return a copy in which these voters are neither reached nor missed."""
         return replace(

@@ -6,6 +6,7 @@ voters with which the cluster was created or adopted.
 """
 
 from collections.abc import Collection, Iterator, Mapping
+from functools import partial
 
 from etcd_component.model import Node
 from etcd_component.plan.patroni.types import Departure, DepartureKind
@@ -27,25 +28,7 @@ def find_all(plan: ClusterPlan) -> Iterator[Departure]:
     after = {each.name: each.node for each in plan.cluster.voters if not each.is_absent}
     voted = {each.name for each in plan.staying if not each.is_promoted}
     before = leaving | {name: node for name, node in after.items() if name in voted}
-    revealed = [each for each in plan.staying if each.is_promoted and each.was_hidden]
-    arriving = frozenset({*readdressed, *names_of([*plan.joining, *plan.rejoining, *revealed])})
-
-    def departure(
-        change: DepartureKind, going: Collection[str], voters: Mapping[str, Node | None]
-    ) -> Iterator[Departure]:
-        others = {name: node for name, node in voters.items() if name not in going}
-        if going and others:
-            # Members leave after all other steps, so the wait before a removal delays no recovery.
-            is_urgent = change is DepartureKind.LOSS or (
-                plan.pki.replaces_expired_ca and change is not DepartureKind.REMOVAL
-            )
-            # Patroni normally knows the endpoints of all founders. When a founder goes, do not rely
-            # on that in two cases. In an adopted cluster, Patroni is sure to know only one of them,
-            # because the others may have joined just before the adoption. After a restore, a member
-            # with a founder's name may have replaced a lost one.
-            is_unsure = (plan.adoption or plan.restore_number) and not founders.isdisjoint(going)
-            known = frozenset() if is_unsure else founders
-            yield Departure(change, tuple(going), others, known, arriving, is_urgent)
+    departure = partial(among, plan)
 
     yield from departure(DepartureKind.NEW_ENDPOINT, readdressed, before)
     if before and before.keys() <= {*readdressed}:
@@ -61,6 +44,33 @@ def find_all(plan: ClusterPlan) -> Iterator[Departure]:
         if restarts and len(rest) > 1 and founders.isdisjoint(rest):
             yield from departure(DepartureKind.RESTART, [each.name], meanwhile)
     yield from departure(DepartureKind.REMOVAL, leaving, after)
+
+
+def among(
+    plan: ClusterPlan,
+    change: DepartureKind,
+    going: Collection[str],
+    voters: Mapping[str, Node | None],
+) -> Iterator[Departure]:
+    """Yield the departure of `going`, unless none of the `voters` stays available."""
+    others = {name: node for name, node in voters.items() if name not in going}
+    if not (going and others):
+        return
+    revealed = [each for each in plan.staying if each.is_promoted and each.was_hidden]
+    new = names_of([*plan.joining, *plan.rejoining, *revealed])
+    arriving = frozenset({*_readdressed_voters(plan), *new})
+    # Members leave after all other steps, so the wait before a removal delays no recovery.
+    is_urgent = change is DepartureKind.LOSS or (
+        plan.pki.replaces_expired_ca and change is not DepartureKind.REMOVAL
+    )
+    # Patroni normally knows the endpoints of all founders. When a founder goes, do not rely on that
+    # in two cases. In an adopted cluster, Patroni is sure to know only one of them, because the
+    # others may have joined just before the adoption. After a restore, a member with a founder's
+    # name may have replaced a lost one.
+    founders = _founders(plan)
+    is_unsure = (plan.adoption or plan.restore_number) and not founders.isdisjoint(going)
+    known = frozenset() if is_unsure else founders
+    yield Departure(change, tuple(going), others, known, arriving, is_urgent)
 
 
 def _leaving_voters(plan: ClusterPlan) -> dict[str, Node | None]:

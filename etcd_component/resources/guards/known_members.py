@@ -31,7 +31,8 @@ def wait_before(
 
     The wait, if one is needed, begins after `earlier`.
     """
-    departures = [each for each in plan.departures if each.change is change]
+    planned = (*plan.departures, *patroni.behind_firewalls) if patroni else ()
+    departures = [each for each in planned if each.change is change]
     if patroni is None or not departures:
         return pulumi.ResourceOptions()
     unfinished, failed = ordering.find_unfinished(earlier), run.current().failed

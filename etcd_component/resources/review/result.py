@@ -38,6 +38,8 @@ class PatroniBaseline:
 
     None if no voter leaves, or no Patroni client has `hosts`.
     """
+    behind_firewalls: Sequence[Departure] = ()
+    """The departures of the update, each limited to the voters that one Patroni reaches."""
     is_recovery: bool = False
     """Whether the update is a recovery, which does not fail for a lost or changed primary."""
     waits_for_no_server: bool = False

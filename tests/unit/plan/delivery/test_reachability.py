@@ -12,7 +12,11 @@ from etcd_component.observe.clients import stored_logins as observer
 from etcd_component.plan import recovery
 from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.delivery import reachability_problems, stored_logins
-from etcd_component.plan.delivery.reachability import find_guarded_removal, find_interruptions
+from etcd_component.plan.delivery.reachability import (
+    departures_behind_firewalls,
+    find_guarded_removal,
+    find_interruptions,
+)
 from etcd_component.plan.delivery.reachability_types import Interruption
 from etcd_component.plan.delivery.tokens import stopping_voters
 from etcd_component.plan.observations import PatroniView
@@ -161,6 +165,32 @@ def test_a_primary_needs_another_voter_throughout(world, name):
     assert not judged(name, accept_demotion=("main",))[0].is_refusal
     world.closed[PRIMARY] = {1}
     assert not judged(name)
+
+
+def behind_firewalls(name, **settings):
+    """Return the step, the voters that go and those that remain, of each further departure."""
+    make, run = EDITS[name]
+    stack = observe(make(**settings), **run)
+    found = departures_behind_firewalls(stack, *stack.clusters)
+    return {(each.change.value, *each.going, *each.others) for each in found}
+
+
+def test_a_primary_behind_a_firewall_must_know_another_voter_that_it_reaches(world):
+    move = "change of the endpoint"
+    world.closed[PRIMARY] = {1}
+    restarts = {("restart", "etcd-2", "etcd-3"), ("restart", "etcd-3", "etcd-2")}
+    assert behind_firewalls("restart") == restarts
+    assert behind_firewalls(move) == {(move, "etcd-3", "etcd-2")}
+    assert not behind_firewalls("removal")  # It is checked after the joins.
+    assert not behind_firewalls("restart", accept_demotion=("main",))
+
+    world.leader = REPLICA
+    assert (behind_firewalls("restart"), len(behind_firewalls(move))) == (set(), 1)
+
+
+def test_without_a_firewall_no_departure_is_added(world):
+    world.closed[PRIMARY] = set()
+    assert not behind_firewalls("restart")
 
 
 @each_edit

@@ -11,6 +11,8 @@ import pulumi
 import pytest
 
 from etcd_component.observe.clients import known_members as observed
+from etcd_component.plan.patroni import departures
+from etcd_component.plan.patroni.types import DepartureKind
 from etcd_component.resources.guards import known_members
 from etcd_component.resources.messages import primaries
 from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
@@ -29,7 +31,7 @@ MOVED = replace(THREE.instances[0], node=node("10.10.10.99"))
 def update(monkeypatch):
     """Run an update. Return the resources at the end of its first wait, and the agent's calls."""
 
-    def run(model, *scopes, failed=()):
+    def run(model, *scopes, failed=(), size=1, behind_firewalls=()):
         reading, recording, registered = Future(), Recording(), []
         reading.set_result(ScopesReading(scopes))
         agent = Mock(side_effect=InspectionError("no answer"))
@@ -38,13 +40,13 @@ def update(monkeypatch):
             await asyncio.sleep(0.5)  # Lets a step be registered that is not held back.
             registered.append({name for _, name in [*recording.resources]})
 
-        before = grown(1)
+        before = grown(size)
         ask = partial(observed.find_wait, plan_of(before, model), reading)
 
         def program():
             current = known_members.run.current()
             current.state(ReviewedClusters)["etcd"] = ReviewResult(
-                patroni=PatroniBaseline(reading, ask)
+                patroni=PatroniBaseline(reading, ask, behind_firewalls=behind_firewalls)
             )
             current.failed.extend(failed)
 
@@ -69,6 +71,16 @@ def test_the_wait_lies_between_the_joins_and_the_step(update, model, done, held)
     registered, _ = update(model, scope())
     assert not done or done in registered
     assert held not in registered
+
+
+def test_a_firewall_makes_a_restart_wait_although_a_founder_stays(update):
+    model = of_members(1, 2, 3, 4, log_level="debug")
+    assert update(model, scope(), size=3) == (None, 0)
+
+    reached = {each.name: each.node for each in model.instances[3:]}
+    seen = departures.among(plan_of(grown(3), model), DepartureKind.RESTART, ["etcd-1"], reached)
+    registered, _ = update(model, scope(), size=3, behind_firewalls=[*seen])
+    assert {"etcd-4-member", "etcd-1-rollout"} & registered == {"etcd-4-member"}
 
 
 @pytest.mark.parametrize("failed", [[], ["etcd-2-rollout"]])
