@@ -59,6 +59,16 @@ def test_only_clients_of_patroni_with_hosts_deliver_to_a_scope():
     assert not coverage.delivering_clients(plan_for(used(clients=(wide, PG))), MAIN)
 
 
+def test_a_client_delivers_only_to_the_scopes_below_its_prefix():
+    other = replace(COPIED, delivery=HOSTED.delivery)
+    assert coverage.delivering_clients(plan_for(hosted(other)), MAIN) == [HOSTED]
+
+
+def test_only_clients_of_patroni_without_hosts_have_copied_files():
+    plan = plan_for(hosted(COPIED, replace(APP, delivery=None)))
+    assert coverage.copied_prefixes(plan) == [COPIED.permission.key]
+
+
 def test_the_certificate_of_a_removed_client_is_revoked_at_once():
     plan = plan_for(used(clients=()))
     assert coverage.serials_revoked_at_once(plan) == {

@@ -7,12 +7,15 @@ import pulumi
 import pytest
 
 from etcd_component.advice.message import FAILS_WHEN_APPLIED
+from etcd_component.advice.remedy import NO_REMEDY
 from etcd_component.model import Permission
-from etcd_component.plan.delivery.lasting_access import access_to_end
+from etcd_component.plan.delivery.lasting_access import access_to_end, ways_to_lock_out
+from etcd_component.plan.delivery.verification import Reason, ServerObstacle
 from etcd_component.resources.engine.update_end import UpdateEnd
 from etcd_component.resources.messages import display
 from etcd_component.resources.steps.held_access import PartlyReleasedError
 from etcd_component.shared.access.hold import Hold
+from etcd_component.shared.patroni.scope import ScopesReading
 from tests.unit.helpers.clients.simulated_servers import (
     MAIN,
     PASSWORD,
@@ -66,6 +69,12 @@ def shown(engine):
 )
 def test_which_held_access_is_to_end(rotation, users, revoked, expected):
     assert access_to_end(rotation, users, revoked) == expected
+
+
+def test_no_server_is_to_be_deleted_while_the_servers_are_unknown():
+    unknown = ServerObstacle("", Reason.UNKNOWN_SERVERS, "its servers are unknown", NO_REMEDY)
+    waiting = {replace(REVOCATION, kind="generic"): [unknown]}
+    assert not [*ways_to_lock_out(waiting, ScopesReading(), ())]
 
 
 def test_the_words_for_a_revocation_that_waits_for_a_server(engine):
