@@ -190,7 +190,8 @@ def departures_behind_firewalls(stack: StackPlan, plan: ClusterPlan) -> Iterator
     It may not have learnt yet of those that it reaches. A removal has its own check, after the
     joins.
     """
-    nodes = {each.name: each.node for each in (*plan.cluster.voters, *plan.leaving)}
+    nodes = {each.name: each.node for each in plan.leaving}
+    nodes |= {each.name: each.node for each in plan.cluster.voters}
     for step, seen in find_interruptions(stack, plan, recovery.classify(stack, plan)):
         if change := _CHANGES_WITH_WAIT.get(step.noun):
             for reach in seen.excluding(plan.cluster.settings.accept_demotion).reaches:
