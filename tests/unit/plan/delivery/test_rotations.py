@@ -68,6 +68,11 @@ def test_nothing_is_held_without_a_loss_or_a_successor(edit):
     assert rotations(first(), model(**edit)) == ()
 
 
+def test_the_plan_names_only_the_held_users_that_stay():
+    assert plan_of(parse(first()), model(password=NEW)).delivery.users == {"tool"}
+    assert not plan_of(parse(first()), model(name="next")).delivery.users
+
+
 @pytest.mark.parametrize("before", [{}, {"delivery": None}])
 @pytest.mark.parametrize("password", [NEW, None])
 def test_a_password_is_held(before, password):
