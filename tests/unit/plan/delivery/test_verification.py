@@ -103,6 +103,15 @@ def test_only_a_silent_server_without_a_key_may_be_deleted_from_hosts(reading, i
     assert ("delete it from `hosts`" in str(silent)) == is_offered
 
 
+def test_a_key_keeps_only_the_server_that_it_names_and_only_for_patroni():
+    def offered(client, reading):
+        found = all_obstacles(client, {FIRST: DOWN, SECOND: DOWN}, reading, Successor.LOGIN)
+        return [each.server for each in found if "delete it from `hosts`" in str(each)]
+
+    assert offered(HOSTED, ScopesReading((ALONE,))) == [SECOND]
+    assert offered(APP, ScopesReading(error="no answer")) == [FIRST, SECOND]
+
+
 def test_only_the_successor_in_question_counts():
     assert not reasons(running(settings=replace(GOOD, differs=(ENDPOINTS,))))
     assert not reasons(running(settings=OLD, has_loaded_login=False), of=Successor.CERTIFICATE)

@@ -74,6 +74,7 @@ class Engine:
         context = SimpleNamespace(
             plan=plan,
             patroni=self.patroni,
+            child_options=None,
             cluster=cluster(1, clients=self.clients),
             owner=known(self.owner),
             root=SimpleNamespace(logins="root"),

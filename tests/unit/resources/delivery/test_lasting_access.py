@@ -122,6 +122,30 @@ def test_these_only_warn(engine, situation):
     assert warning.index(REPLICA) < warning.index(ACCEPTANCE) < warning.index("can demote")
 
 
+def test_an_ordinary_update_beside_patroni_fails(engine):
+    engine.patroni = SimpleNamespace(waits_for_no_server=False)
+    assert "still works" in failure(engine, REVOCATION)
+
+
+def test_unknown_servers_are_not_named_in_the_fix(engine):
+    engine.world.machines[REPLICA].is_down = False
+    engine.servers = replace(engine.servers, is_complete=False)
+    assert "Fix: correct what the warning above names" in failure(engine, REVOCATION)
+
+
+@pytest.mark.parametrize(
+    ("certificate", "named"),
+    [("a2", "may still work: the old certificate of"), ("a1", "may still work: user main of")],
+)
+def test_a_login_that_has_ended_is_named_only_if_nothing_else_is_left(engine, certificate, named):
+    def release(*_):
+        raise PartlyReleasedError("etcd-3: no answer")
+
+    engine.clients, engine.certificate = (replace(MAIN, name="next"),), certificate
+    engine.world.machines[REPLICA].is_down, engine.world.release = False, release
+    assert named in failure(engine, RENAME)
+
+
 def test_a_preview_a_refresh_and_a_destroy_pass(engine):
     engine.is_preview = True
     assert not failure(engine, REVOCATION)
@@ -131,7 +155,9 @@ def test_a_preview_a_refresh_and_a_destroy_pass(engine):
 
 def test_a_limited_update_fails_and_blames_no_server(engine):
     engine.run.invoked.line.is_whole_update = False
-    assert failure(engine, REVOCATION).endswith("Fix: run `pulumi up` for the whole stack.")
+    text = failure(engine, REVOCATION)
+    assert "still works" in text
+    assert text.endswith("Fix: run `pulumi up` for the whole stack.")
 
 
 def test_a_server_that_answers_but_takes_no_files_is_the_fix(engine):

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Restore, User
-from etcd_component.plan.delivery import login_verdicts
+from etcd_component.plan.delivery import login_verdicts, tokens
 from etcd_component.plan.pki.types import ExpiredCa
 from etcd_component.plan.types import MovePlan
 from etcd_component.state.records.stack import ResourceRecord
@@ -157,6 +157,15 @@ def test_a_user_or_role_that_pulumi_replaces_ends_signed_tokens(world, step, log
     resource = ResourceRecord(f"urn::etcd-{step}", "Command")
     stack = replace(stack, previous=replace(stack.previous, resources=(resource,)))
     assert (review(stack), world.primary.loaded) == ([], login)
+    assert tokens.begins_user_change(stack, *stack.clusters) == (login == RIGHT)
+
+
+@pytest.mark.parametrize("is_half_done", [False, True])
+def test_finishing_an_edit_of_users_begins_no_change(monkeypatch, is_half_done):
+    stack = edit(users=(User("app", ()),))
+    monkeypatch.setattr(tokens, "finishes_edit", lambda _: is_half_done)
+    assert tokens.changes_users(stack, *stack.clusters)
+    assert tokens.begins_user_change(stack, *stack.clusters) != is_half_done
 
 
 @pytest.mark.parametrize("field", ["abandoned_restore", "unfinished_destroy"])
