@@ -269,3 +269,9 @@ def test_only_what_no_check_can_see_is_warned_of_if_a_serving_voter_goes(
 )
 def test_the_advice_depends_on_why_patroni_is_endangered(patroni, begins):
     assert str(reachability_problems.advise_all([patroni])).startswith(begins)
+
+
+def test_a_voter_that_goes_is_no_fallback():
+    closed = {"etcd-3": ProbeFailure("10.10.10.12:2379", "connection refused")}
+    reach = Reach(Scope("/pg/main/"), True, "10.0.9.1", ("etcd-1", "etcd-2"), closed)
+    assert reach.fallbacks(["etcd-1"]) == ("etcd-2",)
