@@ -179,9 +179,8 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
         return f"{found[1]} {found[2].replace('x', 'times')}"
 
     assert figures == [
-        median("etcd-cluster up"),
-        median("--skip-preview", below="\netcd-cluster up"),
-        median("status"),
+        median("an update without a change"),
+        median("the status"),
         median("create"),
         median("create / plain ssh"),
         median("one setting changed"),
