@@ -21,9 +21,8 @@ def observe(plan: StackPlan, *, may_connect: bool = True) -> StackPlan:
         seen = replace(
             seen, occupants=installed_instances.observe(plan), patroni=patroni.observe(plan)
         )
-        seen = replace(seen, endpoints=known_members.observe_for_preview(plan, seen.patroni))
         seen = replace(seen, clocks=clocks.observe(plan), servers=client_servers.observe(plan))
         replacing = (each for each in plan.clusters if replaced_members(plan) & {*each.members})
         listed = {each.cluster.name: unreachable.listed_members(each) for each in replacing}
         seen = replace(seen, before_replacement=listed)
-    return replace(plan, observed=seen)
+    return known_members.observe_for_preview(replace(plan, observed=seen))

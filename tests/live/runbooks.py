@@ -9,12 +9,12 @@ from dev.waiting import eventually
 from tests.support.instructions import documented
 
 
-def in_project(stack, block, status=0):
+def in_project(stack, block, status=0, seconds=300):
     own = {"PULUMI_STACK": stack.name, "PULUMI_SKIP_CONFIRMATIONS": "true"}
     argv = ["bash", "-ec", re.sub(r"\bprod\b", stack.name, block)]
     environment = stack.project.environment | stack.environment | own
     with Run(argv, stack.project.program, environment, "") as run:
-        outcome = run.wait(300)
+        outcome = run.wait(seconds)
     print(block, outcome.text[-3000:])
     assert outcome.status == status
     return outcome.text

@@ -169,6 +169,7 @@ def test_a_restart_waits_until_patroni_knows_the_member_that_it_reaches(pair, no
 
     with close_ports(pair, primary, 2, 3), same_primary(pair):
         declare(stack, pair, 1, 2, 3, 4, etcd_snapshot_count=20000)
+        assert "the restart of etcd-1 waits" in words(stack.preview())
         stack.save_plan()
         done = words(stack.up(seconds=700))
         assert re.search(r"the restart of etcd-1 waits \d+ s, .* may not know etcd-4 yet", done)

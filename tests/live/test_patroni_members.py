@@ -12,6 +12,7 @@ from dev.nodes.inspection import FIRST, processes
 from tests.live.conftest import inventory
 from tests.live.patroni_operator import UNTOUCHED
 from tests.live.patroni_pair import CLIENTS, install_client_files, pair, same_primary
+from tests.live.runbooks import in_project
 from tests.live.runs import words
 from tests.live.space import fill
 
@@ -30,9 +31,9 @@ def declare(stack, nodes, *numbers, **of_first):
     stack.write(config)
 
 
-def interrupt_the_wait(stack, subject):
+def interrupt_the_wait(stack, subject, *options):
     """Press Ctrl-C once the update waits."""
-    with stack.started("up", "--yes", "--skip-preview") as run:
+    with stack.started("up", "--yes", "--skip-preview", *options) as run:
         assert run.read_until(lambda text: f"before {subject}, until Patroni" in text), run.text
         os.killpg(run.pid, signal.SIGINT)
         outcome = run.wait()
@@ -63,6 +64,23 @@ def test_the_first_member_is_removed_right_after_a_growth(pair, nodes, project, 
         assert UNTOUCHED in done
 
 
+def test_the_first_member_is_defragmented_right_after_a_growth(pair, nodes, project, tmp_path):
+    # With a client for Kubernetes, each voter restarts for its defragmentation.
+    stack = project.running(
+        inventory(nodes, 1, etcd_clients=CLIENTS | {"k8s": {"kind": "kubernetes"}})
+    )
+    install_client_files(stack, pair, "pg-main", tmp_path)
+    pair.start(**SHORT_TIMES)
+
+    with same_primary(pair):
+        declare(stack, nodes, 1, 2, 3)
+        stack.up()
+        before = processes(nodes, 3)
+        printed = " ".join(in_project(stack, "etcd-cluster defrag", seconds=600).split())
+        assert len(re.findall(r"the defragmentation of etcd-1 waits \d+ s", printed)) == 1
+        assert {*before}.isdisjoint(processes(nodes, 3))
+
+
 def test_each_way_to_take_the_known_member_away_waits_except_a_cure(nodes, project, connect):
     stack = project.running(inventory(nodes, 1, etcd_quota="16MiB"))
     client = connect(stack)
@@ -81,6 +99,7 @@ def test_each_way_to_take_the_known_member_away_waits_except_a_cure(nodes, proje
         assert "the change of the endpoint of etcd-1 waits" in words(stack.preview())
 
         declare(stack, nodes, 1, 2, 3)
+        interrupt_the_wait(stack, "the replacement of etcd-1", "--replace", "**::etcd-1-member")
         stack.edit(etcd_snapshot_count=20000)
         interrupt_the_wait(stack, "the restart of etcd-1")
         assert processes(nodes, 3) == before
@@ -88,7 +107,7 @@ def test_each_way_to_take_the_known_member_away_waits_except_a_cure(nodes, proje
         stack.edit(etcd_quota="64MiB")
         assert "the restart of etcd-1 waits" in words(stack.preview())
         fill(client)
-        assert "so the update does not wait" in words(stack.up())
+        assert "so the restart of etcd-1 does not wait" in words(stack.up())
 
 
 def test_a_new_port_is_unknown_to_patroni_and_a_founder_is_known(nodes, project, connect):

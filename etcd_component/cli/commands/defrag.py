@@ -6,6 +6,7 @@ checks the cluster itself, and waits until it may pause its member.
 """
 
 import json
+import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -55,8 +56,7 @@ def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None
     records = from_export(source.exported, resource_types.CLUSTER)
     errors: list[str] = []
     for chosen in (each for each in clusters if cluster in {None, each.name}):
-        accepted = records.cluster(chosen.name).accept_demotion
-        sweep = _Sweep(source, chosen, PatroniCheck(source, chosen, accepted))
+        sweep = _Sweep(source, chosen, PatroniCheck(source, chosen, records.cluster(chosen.name)))
         try:
             sweep.run(compact=compact)
         except ReportedError as error:
@@ -218,13 +218,23 @@ class _Sweep:
         return self._read_survey(answer.document, declared)
 
     def _protect_patroni(self, survey: _Survey, voter: DesiredMember) -> None:
-        """Raise ReportedError if Patroni may lose etcd, unless this is the cure for NOSPACE."""
+        """Raise ReportedError if Patroni may lose etcd, unless this is the cure for NOSPACE.
+
+        If Patroni may know no other voter yet, wait until it does, and check again.
+        """
         found = self._patroni.assess(voter, survey.members)
         if found.dangers and survey.has_alarm:
             # Disarming NOSPACE may bring writes back without stopping a voter, so try that first.
             self._try_to_disarm(voter)
             if not (survey := self._survey()).has_alarm:
                 found = self._patroni.assess(voter, survey.members)
+        if (wait := found.wait) and not wait.seconds:
+            self._warn_once(Text("{text}. {advice}", text=wait.text, advice=wait.advice))
+        elif wait and not (found.dangers or survey.has_alarm):
+            terminal.show(Text("{text}. {advice}", text=wait.text, advice=wait.advice))
+            time.sleep(wait.seconds)
+            survey = self._survey()
+            found = self._patroni.assess(voter, survey.members)
         if found.dangers and not survey.has_alarm:
             raise ReportedError(self._describe_refusal(voter, found))
         for danger in found.dangers:

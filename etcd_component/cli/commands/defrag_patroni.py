@@ -14,6 +14,7 @@ from etcd_component.advice.text import Text, join
 from etcd_component.cli.stack import Stack
 from etcd_component.etcd_api.quorum import can_spare_one
 from etcd_component.etcd_api.versions import defragments_unsafely
+from etcd_component.observe.clients.known_members import ask_agents
 from etcd_component.plan.delivery import reachability, reachability_problems
 from etcd_component.plan.delivery.login_verdicts import (
     Patroni,
@@ -28,13 +29,18 @@ from etcd_component.plan.delivery.login_verdicts import (
 from etcd_component.plan.delivery.reachability_types import Interruption, Obstacle, Reachability
 from etcd_component.plan.observations import LoginsView, PatroniView
 from etcd_component.plan.patroni import judge
+from etcd_component.plan.patroni.departures import History
 from etcd_component.plan.patroni.judge import Harm
+from etcd_component.plan.patroni.known_members import longest_wait
+from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
+from etcd_component.remote_agent.calls import Agent
 from etcd_component.render.defrag import needs_restarts
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni import learners
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.shared.patroni.search import KUBERNETES
 from etcd_component.ssh import Login
+from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.status.collect import leaders, scopes, servers, stored_scopes
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.servers import HostedClient, ServerReports
@@ -65,6 +71,8 @@ class Assessment:
     """The Patronis whose login no check can try, as on a server outside `hosts`."""
     write_obstacle: str = ""
     """Why Patroni cannot be paused; empty if it can."""
+    wait: Wait | None = None
+    """The time until each Patroni knows another voter that it reaches."""
 
 
 class PatroniCheck:
@@ -73,9 +81,10 @@ class PatroniCheck:
     A silent server therefore delays the recovery from NOSPACE only once.
     """
 
-    def __init__(self, stack: Stack, cluster: DesiredCluster, accepted: Sequence[str]) -> None:
-        """Prepare the checks. `accepted` is the `etcd_accept_demotion` of the last update."""
-        self._stack, self._cluster, self.accepted = stack, cluster, accepted
+    def __init__(self, stack: Stack, cluster: DesiredCluster, record: ClusterRecord) -> None:
+        """Prepare the checks. `record` is what the last update has stored of the cluster."""
+        self._stack, self._cluster, self.accepted = stack, cluster, record.accept_demotion
+        self._history = History.of_record(record)
         self._is_unused = False
         self._declared = [*cluster.patroni_clients.values()]
         self._scopes: tuple[Scope, ...] = ()
@@ -87,7 +96,7 @@ class PatroniCheck:
         if self._is_unused:
             return Assessment()
         keys = self._read_keys(has_learner=not all(each.is_voter for each in members))
-        reading, step = keys.reading, Interruption("defragmentation", (voter.name,), is_brief=True)
+        reading, step = keys.reading, Interruption(DepartureKind.DEFRAGMENTATION, (voter.name,))
         self._scopes = reading.scopes or self._scopes
         self._is_unused = not (self._declared or self._scopes or keys.is_unread)
         if keys.is_unread:
@@ -107,7 +116,9 @@ class PatroniCheck:
             *_find_learners(reading, keys.learners),
             *_find_last_voter(seen, step),
         ]
-        return Assessment(dangers, [*map(_name, unseen)], keys.write_obstacle)
+        departure = self._history.departure(step.change, step.voters, dict.fromkeys(voters))
+        wait = self._find_wait(departure, reading, seen)
+        return Assessment(dangers, [*map(_name, unseen)], keys.write_obstacle, wait)
 
     def describe_recovery(self) -> tuple[str, bool]:
         """Say whether each scope has a primary now, and whether that is a warning.
@@ -124,6 +135,24 @@ class PatroniCheck:
         return describe_primaries(
             cluster.name, before, after, stopped or (), expects_patroni=bool(self._declared)
         )
+
+    def _find_wait(
+        self, departure: Departure, reading: ScopesReading, seen: Reachability
+    ) -> Wait | None:
+        """Ask the other voters' nodes for their ages, if a Patroni may know none of them yet."""
+        departures = [*reachability.behind_firewalls(departure, seen)]
+        running = judge.running(reading)
+        if running and self._history.may_need_wait(departure):
+            departures.append(departure)
+        others = {name for each in departures for name in each.others}
+        agents = {
+            each.name: Agent(
+                self._stack.login(each.files.login), self._cluster.name, each.name, each.files.owner
+            )
+            for each in self._cluster.members
+            if each.files and each.name in others
+        }
+        return longest_wait(departures, running, ask_agents(agents))
 
     def _logins(self) -> dict[str, Login]:
         return {e.name: self._stack.login(e.login) for e in self._cluster.members if e.login}
@@ -286,7 +315,7 @@ def _find_last_voter(seen: Reachability, step: Interruption) -> Iterator[Danger]
             causes=reachability_problems.describe_all(endangered),
         )
         fix = reachability_problems.advise_all(endangered)
-        yield Danger(cause, fix, [each.scope for each in endangered], step.harm)
+        yield Danger(cause, fix, [each.scope for each in endangered], step.change.harm)
 
 
 def _name(patroni: Patroni) -> str:

@@ -5,11 +5,12 @@ Before members leave, an update waits until Patroni has had time to discover the
 
 from collections.abc import Mapping, Sequence
 from concurrent.futures import Future
+from dataclasses import replace
 
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Node
 from etcd_component.observe.clients import scopes
-from etcd_component.plan.observations import PatroniView
+from etcd_component.plan.delivery.reachability import find_departures
 from etcd_component.plan.patroni import known_members
 from etcd_component.plan.patroni.types import Departure, Wait
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -19,25 +20,26 @@ from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
 
 
-def observe_for_preview(
-    stack: StackPlan, patroni: Mapping[str, PatroniView]
-) -> dict[str, dict[str, Endpoint]]:
+def observe_for_preview(stack: StackPlan) -> StackPlan:
     """Query the members in a preview, in each cluster where a scope may require a wait.
 
-    The answers are keyed by cluster, and then by member.
+    Answers that the plan already has are kept, so this can be repeated after the servers' probes.
     """
-    found = {}
+    found = {**stack.observed.endpoints}
     for plan in stack.clusters if stack.run.is_preview else ():
-        view = patroni.get(plan.cluster.name)
-        if plan.departures and view and known_members.scopes_to_wait_for(plan, view.reading):
-            present = {
+        view = stack.observed.patroni.get(plan.cluster.name)
+        if not (view and known_members.scopes_to_wait_for(plan, view.reading)):
+            continue
+        if departures := find_departures(stack, plan):
+            seen = found.get(plan.cluster.name, {})
+            unasked = {
                 name: node
-                for each in plan.departures
+                for each in departures
                 for name, node in each.others.items()
-                if name not in each.arriving
+                if name not in {*each.arriving, *seen}
             }
-            found[plan.cluster.name] = ask_members(plan, present)
-    return found
+            found[plan.cluster.name] = {**seen, **ask_members(plan, unasked)}
+    return replace(stack, observed=replace(stack.observed, endpoints=found))
 
 
 def find_wait(
@@ -59,16 +61,21 @@ def find_wait(
 
 def ask_members(plan: ClusterPlan, members: Mapping[str, Node | None]) -> dict[str, Endpoint]:
     """Return the answers of these members' nodes by name, without those that do not answer."""
+    cluster, owner = plan.cluster.name, plan.previous.owner
+    return ask_agents(
+        {name: Agent(node.login, cluster, name, owner) for name, node in members.items() if node}
+    )
 
-    def answer(name: str) -> Endpoint | None:
-        if (node := members[name]) is None:
-            return None
-        agent = Agent(node.login, plan.cluster.name, name, plan.previous.owner)
+
+def ask_agents(agents: Mapping[str, Agent]) -> dict[str, Endpoint]:
+    """Return the answers of these agents by member, without those that do not answer."""
+
+    def answer(agent: Agent) -> Endpoint | None:
         try:
             return agent.call("endpoint").decode(Endpoint)
         except CallError:
             log_ignored()
             return None
 
-    answers = zip(members, for_each(answer, [*members]), strict=True)
+    answers = zip(agents, for_each(answer, [*agents.values()]), strict=True)
     return {name: each for name, each in answers if each}

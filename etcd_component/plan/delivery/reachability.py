@@ -14,23 +14,19 @@ from etcd_component.plan.delivery.reachability_types import (
     Obstacle,
     Reach,
     Reachability,
-    RemovalCheck,
     Unchecked,
 )
 from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import LoginsView
-from etcd_component.plan.patroni import departures, judge, known_members
-from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
+from etcd_component.plan.patroni import judge
+from etcd_component.plan.patroni.departures import History
+from etcd_component.plan.patroni.types import Departure, DepartureKind
 from etcd_component.plan.types import ClusterPlan, MemberAction, StackPlan, names_of
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import DeliveryReport, Probe
 
 Reports = Mapping[str, Mapping[str, DeliveryReport]]
 """The reports of servers, by client and address."""
-REMOVAL = "removal"
-_CHANGES_WITH_WAIT = {
-    each.value: each for each in (DepartureKind.NEW_ENDPOINT, DepartureKind.RESTART)
-}
 
 
 def find_guarded_removal(stack: StackPlan, plan: ClusterPlan) -> Departure | None:
@@ -87,16 +83,16 @@ def find_interruptions(
     replaced = replaced_members(stack) & {*names_of(staying)}
     moving = tuple(each.name for each in staying if before[each.name] != each.instance.endpoint)
     for name in sorted(replaced):
-        yield Interruption("replacement", (name,)), seen
+        yield Interruption(DepartureKind.REPLACEMENT, (name,)), seen
     if moving:
-        yield Interruption("change of the endpoint", moving), seen
+        yield Interruption(DepartureKind.NEW_ENDPOINT, moving), seen
     # A restore stops all members at once, which only a pause covers. `outages` asks for that.
     for name in () if plan.restore else names_of(staying):
         if name not in {*replaced, *moving}:
-            yield Interruption("restart", (name,), is_brief=True), seen.after_arrival(moving)
+            yield Interruption(DepartureKind.RESTART, (name,)), seen.after_arrival(moving)
     if leaving := tuple(name for name in names_of(plan.leaving) if name in stopping):
         arriving = _arriving_before_removal(stack, plan)
-        yield Interruption(REMOVAL, leaving, arriving=arriving), seen.after_arrival(arriving)
+        yield Interruption(DepartureKind.REMOVAL, leaving, arriving), seen.after_arrival(arriving)
 
 
 def _arriving_before_removal(stack: StackPlan, plan: ClusterPlan) -> tuple[str, ...]:
@@ -109,7 +105,7 @@ def _arriving_before_removal(stack: StackPlan, plan: ClusterPlan) -> tuple[str, 
 
 def removal_step(removal: Departure, down: Collection[str]) -> Interruption:
     """Return the removal of the leaving voters that serve. Removing another one is a recovery."""
-    return Interruption(REMOVAL, tuple(name for name in removal.going if name not in down))
+    return Interruption(removal.change, tuple(name for name in removal.going if name not in down))
 
 
 def is_decided_later(step: Interruption, patroni: Reach | Unchecked) -> bool:
@@ -184,35 +180,36 @@ def _judge_probe(
     return Reach(scope, is_primary, address, reached, failures, unlisted, probe.uses_proxies)
 
 
-def departures_behind_firewalls(stack: StackPlan, plan: ClusterPlan) -> Iterator[Departure]:
-    """Yield the restarts and moves as seen by each Patroni that reaches only some of the voters.
+def find_departures(stack: StackPlan, plan: ClusterPlan) -> list[Departure]:
+    """Return the departures of an update: those of its edit, of `--replace`, and behind firewalls.
 
-    It may not have learnt yet of those that it reaches. A removal has its own check, after the
-    joins.
+    The servers are probed again for a removal, after the joins, so their probes add none here.
     """
-    nodes = {each.name: each.node for each in plan.leaving}
-    nodes |= {each.name: each.node for each in plan.cluster.voters}
+    found, history = [*plan.departures], History.of_update(plan)
+    nodes = {each.name: each.node for each in (*plan.leaving, *plan.cluster.present)}
+    voters = {name: nodes.get(name) for name in endpoints_before(plan)}
     for step, seen in find_interruptions(stack, plan, recovery.classify(stack, plan)):
-        if change := _CHANGES_WITH_WAIT.get(step.noun):
-            for reach in seen.excluding(plan.cluster.settings.accept_demotion).reaches:
-                if judge.harms_member(step.harm, reach.scope, is_primary=reach.is_primary):
-                    usable = {name: nodes.get(name) for name in reach.fallbacks(step.voters)}
-                    yield from departures.among(plan, change, step.voters, usable)
+        departure = history.departure(step.change, step.voters, voters)
+        if step.change is DepartureKind.REPLACEMENT and history.may_need_wait(departure):
+            found.append(departure)
+        if step.change is not DepartureKind.REMOVAL:
+            found += behind_firewalls(
+                departure, seen.excluding(plan.cluster.settings.accept_demotion)
+            )
+    return found
 
 
-def compute_wait_for_reached_voter(removal: Departure, check: RemovalCheck) -> Wait | None:
-    """Return the time until each Patroni knows one of the remaining voters that it can reach.
+def behind_firewalls(departure: Departure, seen: Reachability) -> Iterator[Departure]:
+    """Yield a departure as seen by each Patroni that it may harm, and that misses some voters.
 
-    The usual wait ends once Patroni knows any voter that stays, even one behind a firewall.
+    Such a Patroni must know one of the voters that it reaches, even if a founder stays.
     """
-    waits = []
-    for reach in check.seen.reaches:
-        fallbacks = reach.fallbacks(removal.going)
-        if usable := {name: node for name, node in removal.others.items() if name in fallbacks}:
-            narrowed = replace(removal, others=usable)
-            waits.append(known_members.compute_wait(narrowed, [reach.scope], check.endpoints))
-    needed = (each for each in waits if each and each.seconds)
-    return max(needed, key=lambda each: each.seconds, default=None)
+    for reach in seen.reaches:
+        fallbacks = reach.fallbacks(departure.going)
+        usable = {name: node for name, node in departure.others.items() if name in fallbacks}
+        harm = departure.change.harm
+        if usable and judge.harms_member(harm, reach.scope, is_primary=reach.is_primary):
+            yield replace(departure, others=usable, firewalled=reach.scope)
 
 
 def _find_probes(key: str, member: Server, reports: Reports) -> Iterator[tuple[str, Probe]]:

@@ -21,6 +21,7 @@ from etcd_component.plan.delivery.reachability_types import (
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.patroni.risk import Objection
+from etcd_component.plan.patroni.types import DepartureKind
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.protocol.delivery import ProbeFailure
 from etcd_component.shared.values.parsing import without_port
@@ -61,7 +62,7 @@ def objections(
                 causes=describe_all(own),
             )
             keys = stack.observed.patroni[plan.cluster.name]
-            pause = advise_on_pause(keys.write_obstacle, is_brief=step.is_brief)
+            pause = advise_on_pause(keys.write_obstacle, is_brief=step.change.is_brief)
             yield Objection(text, [scope], ["first " + advise_all(own), *pause])
 
 
@@ -88,7 +89,7 @@ def warnings(stack: StackPlan) -> Iterator[Message]:
         steps, accepted = recovery.classify(stack, plan), plan.cluster.settings.accept_demotion
         for step, seen in reachability.find_interruptions(stack, plan, steps):
             # An update checks a removal again later, after new members have joined, and warns then.
-            if stack.run.is_preview or step.noun != reachability.REMOVAL:
+            if stack.run.is_preview or step.change is not DepartureKind.REMOVAL:
                 yield from _warn_of_late_refusal(plan, step, seen.excluding(accepted))
                 yield from warn_of_unseen(plan, step, seen.excluding(accepted))
 
@@ -119,7 +120,7 @@ def refuse_removal(plan: ClusterPlan, check: RemovalCheck) -> Message | None:
 def warn_of_unseen(plan: ClusterPlan, step: Interruption, seen: Reachability) -> Iterator[Message]:
     """Warn of the Patronis that no check can see, if voters leave their endpoints for good."""
     unseen = [each for each in seen.unchecked if each.obstacle.is_lasting]
-    if unseen and step.voters and not step.is_brief:
+    if unseen and step.voters and not step.change.is_brief:
         text = Coded(
             "reachability-unchecked",
             "it was not checked that Patroni still reaches etcd after {step}: {reasons}.",

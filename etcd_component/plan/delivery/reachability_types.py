@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from enum import Enum, auto
 
 from etcd_component.plan.patroni import judge
-from etcd_component.plan.patroni.judge import Harm
+from etcd_component.plan.patroni.types import DepartureKind
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.shared.protocol.delivery import ProbeFailure
 from etcd_component.shared.protocol.endpoint import Endpoint
@@ -16,21 +16,14 @@ from etcd_component.text.words import join_words
 class Interruption:
     """A step during which serving voters do not answer at their endpoints."""
 
-    noun: str
+    change: DepartureKind
     voters: tuple[str, ...]
-    is_brief: bool = False
-    """Whether the voters stay members and soon answer again, as after a restart."""
     arriving: tuple[str, ...] = ()
     """The voters that begin to serve at an endpoint that was not probed, before this step."""
 
     def __str__(self) -> str:
         """Name the step for a message, as in "the restart of etcd-1"."""
-        return f"the {self.noun} of {join_words(self.voters)}"
-
-    @property
-    def harm(self) -> Harm:
-        """What the step does to a Patroni that reaches no other voter."""
-        return Harm.BRIEF_GAP if self.is_brief else Harm.LOSS
+        return f"the {self.change.value} of {join_words(self.voters)}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,7 +124,8 @@ class Reachability:
         return [
             each
             for each in exposed
-            if step.voters and judge.harms_member(step.harm, each.scope, is_primary=each.is_primary)
+            if step.voters
+            and judge.harms_member(step.change.harm, each.scope, is_primary=each.is_primary)
         ]
 
     def excluding(self, accepted: Collection[str]) -> "Reachability":

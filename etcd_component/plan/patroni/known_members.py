@@ -1,4 +1,4 @@
-"""Which members Patroni is sure to know, and how long an update waits until it knows another.
+"""Which members Patroni is sure to know, and how long a step waits until it knows another.
 
 Patroni refreshes its list of members every 10 x ttl, and asks only the members that it already
 knows (`patroni/dcs/etcd.py`). If the last of those leaves before a refresh, Patroni stays cut off
@@ -13,6 +13,8 @@ from etcd_component.advice.database_servers import IF_CUT_OFF
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
+from etcd_component.plan.delivery import reachability
+from etcd_component.plan.delivery.reachability_types import RemovalCheck
 from etcd_component.plan.patroni import judge
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -26,7 +28,7 @@ _UNREAD = Scope("")
 """A scope with Patroni's default times, which stands in for scopes whose keys cannot be read."""
 _WHILE_WAITING = (
     "The database servers must be able to reach those members. It is safe to interrupt the wait;"
-    " the next update waits for the rest"
+    " the next run waits for the rest"
 )
 
 
@@ -57,7 +59,8 @@ def compute_wait(
     usable = [name for name in departure.others if name in serving | departure.arriving]
     others = usable or [*departure.others]
     age = max(_age(name, departure, seen.get(name, Endpoint())) for name in others)
-    late = [each for each in scopes if discovery_seconds(each) > age]
+    concerned = [departure.firewalled] if departure.firewalled else scopes
+    late = [each for each in concerned if discovery_seconds(each) > age]
     if not late:
         return None
     subject = f"the {departure.change.value} of {join_words(departure.going)}"
@@ -70,16 +73,15 @@ def compute_wait(
         names=join_words(others),
         longest=longest,
     )
-    # A full database needs the restarts that apply a higher quota, so skip the wait for Patroni
-    # then. A removal and a new endpoint still wait, because they free no space.
-    needs_space = departure.change is DepartureKind.RESTART and any(
-        s.is_full for s in seen.values()
-    )
+    # A full database needs a defragmentation, or the restarts that apply a higher quota, so skip
+    # the wait for Patroni then. A removal and a new endpoint still wait, as they free no space.
+    needs_space = departure.change.is_brief and any(each.is_full for each in seen.values())
     if departure.delays_recovery or needs_space or not (usable and going & serving):
         text = Coded(
             "departure-without-wait",
-            "{reason}. A recovery comes first, so the update does not wait for that",
+            "{reason}. A recovery comes first, so {subject} does not wait for that",
             reason=reason,
+            subject=subject,
         )
         return Wait(
             0,
@@ -106,6 +108,16 @@ def longest_wait(
     return max(waits, key=lambda each: each.seconds, default=None)
 
 
+def compute_wait_after_check(removal: Departure, check: RemovalCheck) -> Wait | None:
+    """Return the time until each Patroni behind a firewall knows a voter that stays and answers.
+
+    The wait before the check has ended once Patroni knew any voter that stays.
+    """
+    departures = [*reachability.behind_firewalls(removal, check.seen)]
+    wait = longest_wait(departures, (), check.endpoints)
+    return wait if wait and wait.seconds else None
+
+
 def warn_of_waits(stack: StackPlan) -> Iterator[Message]:
     """Warn in a preview of each wait for Patroni, unless an earlier wait is at least as long."""
     for plan in stack.clusters:
@@ -113,9 +125,9 @@ def warn_of_waits(stack: StackPlan) -> Iterator[Message]:
         if (seen := stack.observed.endpoints.get(name)) is None:
             continue
         scopes = scopes_to_wait_for(plan, stack.observed.patroni[name].reading)
-        waited = 0
+        waited, planned = 0, reachability.find_departures(stack, plan)
         for change in DepartureKind:
-            departures = [each for each in plan.departures if each.change is change]
+            departures = [each for each in planned if each.change is change]
             wait = longest_wait(departures, scopes, seen)
             if wait and not 0 < wait.seconds <= waited:
                 waited = max(waited, wait.seconds)

@@ -6,15 +6,32 @@ from enum import Enum
 
 from etcd_component.advice.codes import Coded
 from etcd_component.model import Node
+from etcd_component.plan.patroni.judge import Harm
+from etcd_component.shared.patroni.scope import Scope
 
 
 class DepartureKind(Enum):
     """The ways to take a member away, in the order of an update. Messages use the values."""
 
+    REPLACEMENT = "replacement"
+    """Pulumi's `--replace`, by which a member leaves and joins again."""
     NEW_ENDPOINT = "change of the endpoint"
     LOSS = "loss"
     RESTART = "restart"
     REMOVAL = "removal"
+    DEFRAGMENTATION = "defragmentation"
+    STOP = "stop"
+    """A stop by hand, which the status advises. Like a defragmentation, it is no update's step."""
+
+    @property
+    def is_brief(self) -> bool:
+        """Whether the voter stays a member, and soon answers again at its endpoint."""
+        return self in {DepartureKind.RESTART, DepartureKind.DEFRAGMENTATION, DepartureKind.STOP}
+
+    @property
+    def harm(self) -> Harm:
+        """What it does to a Patroni that can use no other voter."""
+        return Harm.BRIEF_GAP if self.is_brief else Harm.LOSS
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +43,7 @@ class Departure:
     others: Mapping[str, Node | None] = field(repr=False)
     """The nodes of the voters that serve while those in `going` do not, by name.
 
-    A node is None if its SSH login cannot be decrypted.
+    A node is None if its SSH login is not known.
     """
     founders: frozenset[str]
     """The members that have been there from the start, whose first endpoints Patroni knows."""
@@ -37,6 +54,8 @@ class Departure:
 
     Other departures are recoveries if the members that go do not serve, or the database is full.
     """
+    firewalled: Scope | None = None
+    """The scope of a Patroni behind a firewall, if `others` has only the voters that it reaches."""
 
 
 @dataclass(frozen=True, slots=True)

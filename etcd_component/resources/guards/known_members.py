@@ -24,18 +24,18 @@ _PROGRESS_SECONDS = 30
 def wait_before(
     plan: ClusterPlan,
     patroni: PatroniBaseline | None,
-    change: DepartureKind,
-    earlier: Sequence[pulumi.Resource] = (),
+    *changes: DepartureKind,
+    after: Sequence[pulumi.Resource] = (),
 ) -> pulumi.ResourceOptions:
     """Return options that delay a resource until Patroni knows another member.
 
-    The wait, if one is needed, begins after `earlier`.
+    The wait, if one is needed, begins once `after` has finished.
     """
-    planned = (*plan.departures, *patroni.behind_firewalls) if patroni else ()
-    departures = [each for each in planned if each.change is change]
+    planned = patroni.departures if patroni else ()
+    departures = [each for each in planned if each.change in changes]
     if patroni is None or not departures:
         return pulumi.ResourceOptions()
-    unfinished, failed = ordering.find_unfinished(earlier), run.current().failed
+    unfinished, failed = ordering.find_unfinished(after), run.current().failed
 
     async def waited() -> Sequence[pulumi.Resource]:
         # Skip the wait only after a real failure. A new step that `--target` leaves out is

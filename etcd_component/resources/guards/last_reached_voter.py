@@ -17,11 +17,9 @@ import pulumi
 from etcd_component.advice.text import join, render
 from etcd_component.model import Delivery
 from etcd_component.plan.delivery import reachability_problems
-from etcd_component.plan.delivery.reachability import (
-    assume_primaries,
-    compute_wait_for_reached_voter,
-)
+from etcd_component.plan.delivery.reachability import assume_primaries
 from etcd_component.plan.delivery.reachability_types import RemovalCheck
+from etcd_component.plan.patroni.known_members import compute_wait_after_check
 from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
@@ -145,7 +143,7 @@ async def _admit_or_refuse(removals: Sequence[_Removal]) -> None:
         waits = [
             known_members.wait_with_progress(each.plan, wait)
             for each, check in checks
-            if (wait := compute_wait_for_reached_voter(each.departure, check))
+            if (wait := compute_wait_after_check(each.departure, check))
         ]
         if waits:
             await asyncio.gather(*waits)

@@ -8,7 +8,7 @@ from dataclasses import replace
 from functools import partial
 
 from etcd_component.model import Cluster
-from etcd_component.observe.clients import patroni, reachability, stored_logins
+from etcd_component.observe.clients import known_members, patroni, reachability, stored_logins
 from etcd_component.observe.connections import outdated_logins, sudo_settings, uploads
 from etcd_component.observe.connections.ssh_banner import silent_ports
 from etcd_component.observe.existing_etcd import running_etcd
@@ -158,7 +158,8 @@ def try_patroni_logins(stack: StackPlan) -> StackPlan:
         kept = {name: each for name, each in stack.observed.patroni.items() if name not in names}
         stack = replace(stack, observed=replace(stack.observed, patroni=kept))
     stack = replace(stack, observed=replace(stack.observed, patroni=patroni.observe(stack)))
-    return replace(stack, observed=replace(stack.observed, logins=stored_logins.observe(stack)))
+    stack = replace(stack, observed=replace(stack.observed, logins=stored_logins.observe(stack)))
+    return known_members.observe_for_preview(stack)
 
 
 def prepare_removal_check(stack: StackPlan, plan: ClusterPlan) -> GuardedRemoval | None:

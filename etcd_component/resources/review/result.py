@@ -29,6 +29,8 @@ class PatroniBaseline:
 
     reading: Future[ScopesReading]
     """Patroni's keys in etcd, which a thread reads while the resources are registered."""
+    departures: Sequence[Departure]
+    """The steps of the update before which Patroni may have to learn of another voter."""
     required_wait: Callable[[Sequence[Departure]], Wait | None]
     """A function that asks the nodes how long Patroni needs to learn of a member that stays."""
     ready_for_tls_change: frozenset[str] = frozenset()
@@ -38,8 +40,6 @@ class PatroniBaseline:
 
     None if no voter leaves, or no Patroni client has `hosts`.
     """
-    behind_firewalls: Sequence[Departure] = ()
-    """The departures of the update, each limited to the voters that one Patroni reaches."""
     is_recovery: bool = False
     """Whether the update is a recovery, which does not fail for a lost or changed primary."""
     waits_for_no_server: bool = False

@@ -22,6 +22,7 @@ from etcd_component.plan.patroni import judge
 from etcd_component.plan.patroni.instructions import name_scopes, setting_to_accept
 from etcd_component.plan.patroni.judge import Harm
 from etcd_component.plan.patroni.risk import RESUME
+from etcd_component.plan.patroni.types import DepartureKind
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.ssh.diagnosis.failures import Failure, Kind
@@ -166,7 +167,7 @@ def _last_voters(stopping: Sequence[str], view: LoginsView, report: Report) -> I
     voters = {each.name: each.address for each in members if each.is_voter and each.healthy}
     seen = reachability.from_probes(view, voters)
     for name in stopping:
-        if not (endangered := seen.endangered_by(Interruption("stop", (name,), is_brief=True))):
+        if not (endangered := seen.endangered_by(Interruption(DepartureKind.STOP, (name,)))):
             continue
         scopes = tuple(dict.fromkeys(each.scope for each in endangered))
         at_risk = replace(view, reading=replace(view.reading, scopes=scopes))

@@ -1,11 +1,12 @@
 """Nodes in memory that answer the requests of `etcd-cluster defrag`."""
 
 import json
-from dataclasses import replace
+from dataclasses import asdict, replace
 
 import pytest
 
 from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.shared.protocol.space import encode_member
 from etcd_component.status.collect.scopes import ScopeReader
 from tests.unit.helpers.agent_calls import answer_calls
@@ -22,6 +23,7 @@ class Nodes:
         }
         self.change("etcd-1", is_leader=True)
         self.calls, self.on_defrag, self.has_alarm = [], lambda name: None, True
+        self.ages = dict.fromkeys(self.members, 1000)
 
     def change(self, name, **values):
         self.members[name] = replace(self.members[name], **values)
@@ -35,6 +37,9 @@ class Nodes:
         if words[0] == "stored-scopes":
             return json.dumps({"revision": 1, "scopes": []})
         command, name = words[0], words[words.index("--name") + 1]
+        if command == "endpoint":
+            state = Endpoint(self.ages[name], False, tuple(self.members), self.has_alarm)
+            return json.dumps(asdict(state))
         assert json.loads(stdin.splitlines()[0])["password"] not in " ".join(words)
         if command == "space":
             return self.space()

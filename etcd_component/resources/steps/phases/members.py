@@ -155,7 +155,7 @@ def _roll_out(
     plan = context.plan
     rollouts: dict[str, StepCommand] = {}
     trust = TrustGuard(context, restarts=True)
-    patroni_wait = wait_before(plan, context.patroni, DepartureKind.RESTART, joined)
+    patroni_wait = wait_before(plan, context.patroni, DepartureKind.RESTART, after=joined)
     for name in filter(instances.__contains__, names_of(plan.restart_order)):
         previous = [] if plan.bootstrap.is_first_attempt else list(rollouts.values())
         order = ordering.after([*restored, *previous])
@@ -174,6 +174,6 @@ def _leave_after_destroy(
     if not context.plan.unfinished_destroy:
         return []
     opts = context.child_options.merge(
-        wait_before(context.plan, context.patroni, DepartureKind.REMOVAL, after)
+        wait_before(context.plan, context.patroni, DepartureKind.REMOVAL, after=after)
     )
     return unfinished_destroy.leave(context, after, opts)

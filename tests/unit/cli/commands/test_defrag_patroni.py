@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from etcd_component.cli.commands import defrag as command
 from etcd_component.etcd_api.members import Member
 from etcd_component.model import Client, Delivery
 from etcd_component.model.rbac import Permission
@@ -24,6 +25,7 @@ from etcd_component.status.collect import desired, leaders, scopes, servers
 from tests.unit.cli.fake_nodes import fake
 from tests.unit.cli.stacks import run, state_of
 from tests.unit.helpers.program.recording import cluster, node, recorded
+from tests.unit.helpers.state.states import state as stored_state
 
 __all__ = ["fake"]
 
@@ -59,9 +61,14 @@ def defrag(fake, monkeypatch, capsys):
         accepted=(),
         proxy="",
         stopped=(),
+        founders=3,
         **fields,
     ):
-        visits = []
+        visits, waits = [], []
+
+        def sleep(seconds):
+            waits.append((seconds, [*fake.defragmented]))
+            fake.ages = {name: age + seconds for name, age in fake.ages.items()}
 
         def visit(login, requests):
             (sent,) = requests
@@ -86,10 +93,14 @@ def defrag(fake, monkeypatch, capsys):
         monkeypatch.setattr(scopes.ScopeReader, "read", lambda *_, **__: next(readings))
         monkeypatch.setattr(leaders, "read_again", lambda *_, **__: (reading, stopped))
         monkeypatch.setattr(scopes.ScopeReader, "alarms", lambda _: alarms())
-        applied = state_of(recorded(cluster(3, accept_demotion=accepted))) if accepted else state
+        monkeypatch.setattr(command, "time", SimpleNamespace(sleep=sleep))
+        before = stored_state(recorded(cluster(founders))) if founders < 3 else None
+        applied = state_of(recorded(cluster(3, accept_demotion=accepted), before=before))
         status = run("defrag", "test", *flags, state=applied)[0]
         text = " ".join("".join(capsys.readouterr()).split())
-        return SimpleNamespace(ends=(status, len(fake.defragmented)), text=text, visits=visits)
+        return SimpleNamespace(
+            ends=(status, len(fake.defragmented)), text=text, visits=visits, waits=waits
+        )
 
     return sweep
 
@@ -125,6 +136,40 @@ def with_scope(**changes):
     (scope,) = READING.scopes
     servers = (replace(LATE, is_paused=changes.get("is_paused", False)),)
     return replace(READING, scopes=(replace(scope, **{"servers": servers, **changes}),))
+
+
+def test_the_only_known_voter_waits_until_patroni_knows_another(defrag, fake):
+    fake.ages |= {"etcd-2": 30, "etcd-3": 10}
+    result = defrag(version="3.6.5", founders=1)
+    assert (result.ends, result.waits) == ((0, 3), [(300, ["etcd-2", "etcd-3"])])
+    assert "the defragmentation of etcd-1 waits 300 s, because Patroni in scope main" in result.text
+
+
+def test_a_voter_waits_for_the_one_that_a_primary_reaches_behind_a_firewall(defrag, fake):
+    fake.ages["etcd-3"] = 30
+    assert not defrag(version="3.6.5", founders=2).waits
+    ((seconds, done),) = defrag(version="3.6.5", founders=2, closed=(1,)).waits
+    assert (seconds, done[3:]) == (300, [])
+
+
+@pytest.mark.parametrize("situation", [{"accepted": ("main",)}, {"reading": ScopesReading()}])
+def test_no_voter_waits_without_a_protected_scope(defrag, fake, situation):
+    fake.ages = dict.fromkeys(fake.ages, 0)
+    result = defrag(version="3.6.5", founders=1, **situation)
+    assert (result.ends, result.waits) == ((0, 3), [])
+
+
+def test_the_cure_for_nospace_does_not_wait_for_patroni(defrag, fake):
+    fake.ages, fake.has_alarm = dict.fromkeys(fake.ages, 0), True
+    result = defrag(version="3.6.5", founders=1)
+    assert (result.ends, result.waits) == ((0, 3), [])
+    assert "so the defragmentation of etcd-1 does not wait for that" in result.text
+
+
+def test_a_danger_that_arises_during_the_wait_is_refused(defrag, fake):
+    fake.ages = dict.fromkeys(fake.ages, 0)
+    result = defrag(version="3.6.5", founders=1, earlier=[READING] * 3, reading=UNREAD)
+    assert (result.ends, len(result.waits)) == ((1, 2), 1)
 
 
 DANGERS = [

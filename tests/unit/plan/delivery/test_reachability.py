@@ -7,13 +7,13 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.model import Delivery, User
-from etcd_component.observe.clients import reconnects, scopes, voters
+from etcd_component.observe.clients import known_members, reconnects, scopes, voters
 from etcd_component.observe.clients import stored_logins as observer
 from etcd_component.plan import recovery
 from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.delivery import reachability_problems, stored_logins
 from etcd_component.plan.delivery.reachability import (
-    departures_behind_firewalls,
+    find_departures,
     find_guarded_removal,
     find_interruptions,
 )
@@ -21,6 +21,7 @@ from etcd_component.plan.delivery.reachability_types import Interruption
 from etcd_component.plan.delivery.tokens import stopping_voters
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import departures
+from etcd_component.plan.patroni.types import DepartureKind
 from etcd_component.plan.types import UnfinishedDestroy
 from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation
@@ -28,6 +29,7 @@ from etcd_component.resources.review.login_correction import correct_logins
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import Probe, ProbeFailure, StoredLogin
+from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.state.records.pki import CertificateRecord
 from etcd_component.state.records.stack import ResourceRecord
 from etcd_component.status.collect import nodes
@@ -60,6 +62,10 @@ REPLACE_THIRD = {"replaced": ("**::etcd-3-member",)}
 def world(monkeypatch):
     made = FirewalledWorld()
     made.closed[PRIMARY], made.down, made.alarms = {1, 2}, set(), ()
+    made.endpoints = {}
+
+    def ask_agents(agents):
+        return {name: each for name, each in made.endpoints.items() if name in agents}
 
     def status(name):
         if name in made.down:
@@ -81,6 +87,7 @@ def world(monkeypatch):
     for module in (observer, voters):
         monkeypatch.setattr(module, "ScopeReader", reader)
     monkeypatch.setattr(scopes, "read_view", read_view)
+    monkeypatch.setattr(known_members, "ask_agents", ask_agents)
     monkeypatch.setattr(nodes, "inspect", lambda *_, **__: "no answer")
     for name in ("progress", "summary"):
         monkeypatch.setattr(display, name, print)
@@ -171,7 +178,7 @@ def behind_firewalls(name, **settings):
     """Return the step, the voters that go and those that remain, of each further departure."""
     make, run = EDITS[name]
     stack = observe(make(**settings), **run)
-    found = departures_behind_firewalls(stack, *stack.clusters)
+    found = [each for each in find_departures(stack, *stack.clusters) if each.firewalled]
     return {(each.change.value, *each.going, *each.others) for each in found}
 
 
@@ -181,11 +188,19 @@ def test_a_primary_behind_a_firewall_must_know_another_voter_that_it_reaches(wor
     restarts = {("restart", "etcd-2", "etcd-3"), ("restart", "etcd-3", "etcd-2")}
     assert behind_firewalls("restart") == restarts
     assert behind_firewalls(move) == {(move, "etcd-3", "etcd-2")}
+    assert behind_firewalls("replacement") == {("replacement", "etcd-3", "etcd-2")}
     assert not behind_firewalls("removal")  # It is checked after the joins.
     assert not behind_firewalls("restart", accept_demotion=("main",))
 
     world.leader = REPLICA
     assert (behind_firewalls("restart"), len(behind_firewalls(move))) == (set(), 1)
+
+
+def test_a_preview_announces_the_wait_behind_a_firewall(world):
+    world.closed[PRIMARY] = {1}
+    world.endpoints["etcd-3"] = Endpoint(30, has_changed=True, serving=("etcd-2", "etcd-3"))
+    stack = run_stages(observe(EDITS["restart"][0]()), CheckStage.ADVICE)
+    assert Code("departure-waits", subject="the restart of etcd-2", seconds=300) in stack.warnings
 
 
 def test_without_a_firewall_no_departure_is_added(world):
@@ -468,7 +483,9 @@ def interruptions(stack, **run):
 @each_edit
 def test_each_voter_is_interrupted_in_one_way(name):
     make, run = EDITS[name]
-    assert [each.noun for each in interruptions(make(), **run) if "etcd-3" in each.voters] == [name]
+    assert [
+        each.change.value for each in interruptions(make(), **run) if "etcd-3" in each.voters
+    ] == [name]
 
 
 def test_the_removal_of_a_voter_that_is_down_interrupts_nothing(world):
@@ -485,7 +502,7 @@ def test_a_moved_or_promoted_voter_arrives_before_a_removal():
         plan = stack.clusters[0]
         stack = with_plan(stack, departures=tuple(departures.find_all(plan)))
         assert interruptions(stack)[-1] == Interruption(
-            "removal", ("etcd-1",), arriving=("etcd-3",)
+            DepartureKind.REMOVAL, ("etcd-1",), arriving=("etcd-3",)
         )
 
 

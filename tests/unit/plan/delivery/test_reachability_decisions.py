@@ -15,6 +15,7 @@ from etcd_component.plan.delivery.reachability_types import (
     Unchecked,
 )
 from etcd_component.plan.observations import LoginsView
+from etcd_component.plan.patroni.known_members import compute_wait_after_check
 from etcd_component.plan.patroni.types import Departure, DepartureKind
 from etcd_component.plan.types import MemberAction
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
@@ -203,7 +204,7 @@ def test_a_voter_that_is_down_is_neither_reached_nor_missed():
 def test_a_removal_waits_until_patroni_knows_a_voter_that_it_reaches(seen, serving, waits):
     endpoints = {"etcd-1": Endpoint(1000, serving=tuple(serving)), "etcd-2": Endpoint(10)}
     check = RemovalCheck(reachability.removal_step(REMOVAL, ()), Reachability([seen]), endpoints)
-    assert (reachability.compute_wait_for_reached_voter(REMOVAL, check) is not None) is waits
+    assert (compute_wait_after_check(REMOVAL, check) is not None) is waits
 
 
 def test_only_the_server_that_misses_the_new_voter_gets_a_warning():
@@ -234,7 +235,7 @@ def test_a_learner_that_is_adopted_is_not_probed():
 
 
 def test_no_new_voter_is_awaited_for_a_patroni_that_was_not_checked():
-    step = Interruption("removal", ("etcd-3",), arriving=("etcd-4",))
+    step = Interruption(DepartureKind.REMOVAL, ("etcd-3",), arriving=("etcd-4",))
     assert reachability.is_decided_later(step, reach([3], [1, 2]))
     assert not reachability.is_decided_later(step, unchecked(Obstacle.SERVER_FAILS))
 
@@ -255,7 +256,10 @@ def test_an_accepted_demotion_excludes_the_unchecked_patronis_too():
 def test_only_what_no_check_can_see_is_warned_of_if_a_serving_voter_goes(
     obstacle, voters, warnings
 ):
-    step, seen = Interruption("removal", voters), Reachability([], [unchecked(obstacle)])
+    step, seen = (
+        Interruption(DepartureKind.REMOVAL, voters),
+        Reachability([], [unchecked(obstacle)]),
+    )
     assert len([*reachability_problems.warn_of_unseen(*edit().clusters, step, seen)]) == warnings
 
 

@@ -10,6 +10,7 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import departures, known_members
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
+from etcd_component.state.records.stack import ResourceRecord
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.plan.demotions import grown, of_members, scope
@@ -21,10 +22,12 @@ YOUNG = Endpoint(30, serving=ALL)
 MAIN = ScopesReading((scope(),))
 
 
-def announced(after, *, founders=1, reading=MAIN, second=YOUNG, third=YOUNG):
+def announced(after, *, founders=1, reading=MAIN, second=YOUNG, third=YOUNG, tainted=()):
     seen = {name: each for name, each in (("etcd-2", second), ("etcd-3", third)) if each}
+    stack = stack_plan_of(grown(founders), after)
+    members = [ResourceRecord(e, "Command", tainted=True, membership_of=e) for e in tainted]
     stack = having_seen(
-        stack_plan_of(grown(founders), after),
+        replace(stack, previous=replace(stack.previous, resources=tuple(members))),
         patroni={"etcd": PatroniView(reading)},
         endpoints={"etcd": seen},
     )
@@ -60,6 +63,14 @@ def test_the_only_known_member_stays_until_another_is_old_enough(change):
     assert not announced(after, reading=ScopesReading())
 
 
+def test_pulumi_replaces_the_only_known_member_once_another_is_old_enough():
+    wait = waits(subject="the replacement of etcd-1", seconds=300)
+    assert announced(THREE, tainted=["etcd-1"]) == [wait]
+    assert not announced(THREE, tainted=["etcd-1"], third=replace(YOUNG, age=330))
+    assert not announced(THREE, tainted=["etcd-1"], founders=3)
+    assert not announced(THREE, tainted=["etcd-2"])
+
+
 def test_the_words_of_a_wait_and_of_a_recovery_without_one():
     reason = (
         "Patroni in scope main may not know etcd-2 and etcd-3 yet. It takes up to 330 s to learn of"
@@ -68,7 +79,9 @@ def test_the_words_of_a_wait_and_of_a_recovery_without_one():
     )
     (wait,), (cure,) = announced(WITHOUT_FIRST), announced(with_first(THREE, lost=True))
     assert wait.text == f"the removal of etcd-1 waits 300 s, because {reason}."
-    assert cure.text == f"{reason}. A recovery comes first, so the update does not wait for that."
+    assert cure.text == (
+        f"{reason}. A recovery comes first, so the loss of etcd-1 does not wait for that."
+    )
     assert (wait.rank, cure.rank) == (Rank.WARNING, Rank.URGENT)
 
 

@@ -11,7 +11,7 @@ import pulumi
 import pytest
 
 from etcd_component.observe.clients import known_members as observed
-from etcd_component.plan.patroni import departures
+from etcd_component.plan.patroni.departures import History
 from etcd_component.plan.patroni.types import DepartureKind
 from etcd_component.resources.guards import known_members
 from etcd_component.resources.messages import primaries
@@ -31,7 +31,7 @@ MOVED = replace(THREE.instances[0], node=node("10.10.10.99"))
 def update(monkeypatch):
     """Run an update. Return the resources at the end of its first wait, and the agent's calls."""
 
-    def run(model, *scopes, failed=(), size=1, behind_firewalls=()):
+    def run(model, *scopes, failed=(), size=1, further=()):
         reading, recording, registered = Future(), Recording(), []
         reading.set_result(ScopesReading(scopes))
         agent = Mock(side_effect=InspectionError("no answer"))
@@ -41,12 +41,13 @@ def update(monkeypatch):
             registered.append({name for _, name in [*recording.resources]})
 
         before = grown(size)
-        ask = partial(observed.find_wait, plan_of(before, model), reading)
+        plan = plan_of(before, model)
+        ask = partial(observed.find_wait, plan, reading)
 
         def program():
             current = known_members.run.current()
             current.state(ReviewedClusters)["etcd"] = ReviewResult(
-                patroni=PatroniBaseline(reading, ask, behind_firewalls=behind_firewalls)
+                patroni=PatroniBaseline(reading, [*plan.departures, *further], ask)
             )
             current.failed.extend(failed)
 
@@ -78,9 +79,18 @@ def test_a_firewall_makes_a_restart_wait_although_a_founder_stays(update):
     assert update(model, scope(), size=3) == (None, 0)
 
     reached = {each.name: each.node for each in model.instances[3:]}
-    seen = departures.among(plan_of(grown(3), model), DepartureKind.RESTART, ["etcd-1"], reached)
-    registered, _ = update(model, scope(), size=3, behind_firewalls=[*seen])
+    history = History.of_update(plan_of(grown(3), model))
+    restart = history.departure(DepartureKind.RESTART, ["etcd-1"], reached)
+    registered, _ = update(model, scope(), size=3, further=[restart])
     assert {"etcd-4-member", "etcd-1-rollout"} & registered == {"etcd-4-member"}
+
+
+def test_the_wait_for_a_replacement_comes_before_any_step_on_a_node(update):
+    voters = {each.name: each.node for each in THREE.instances}
+    history = History.of_update(plan_of(grown(1), THREE))
+    replacement = history.departure(DepartureKind.REPLACEMENT, ["etcd-1"], voters)
+    registered, _ = update(THREE, scope(), further=[replacement])
+    assert registered.isdisjoint({"etcd-1-node", "etcd-1-member"})
 
 
 @pytest.mark.parametrize("failed", [[], ["etcd-2-rollout"]])

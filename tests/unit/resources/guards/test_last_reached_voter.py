@@ -86,7 +86,7 @@ class Update(FirewalledWorld):
         removal, runs = prepare_removal_check(stack, *stack.clusters), []
 
         def program():
-            patroni = PatroniBaseline(reading, lambda _: None, guarded_removal=removal)
+            patroni = PatroniBaseline(reading, (), lambda _: None, guarded_removal=removal)
             runs.append(run.current())
             runs[0].state(ReviewedClusters)["etcd"] = ReviewResult(patroni=patroni)
             runs[0].failed.extend(failed)

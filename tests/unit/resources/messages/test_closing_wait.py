@@ -69,7 +69,7 @@ def waits(world, monkeypatch):
         monkeypatch.setattr(leaders, "wait_for_leaders", awaited)
 
         def program():
-            patroni = PatroniBaseline(reading, required_wait=lambda _: None)
+            patroni = PatroniBaseline(reading, (), lambda _: None)
             run.current().state(ReviewedClusters)["etcd"] = ReviewResult(patroni=patroni)
             prepare(run.current())
 
@@ -220,7 +220,7 @@ def switch_over(monkeypatch):
         monkeypatch.setattr(leaders, "read_again", lambda *_, **__: (led_by("b"), set()))
 
         def program():
-            patroni = PatroniBaseline(reading, required_wait=lambda _: None, **baseline)
+            patroni = PatroniBaseline(reading, (), lambda _: None, **baseline)
             run.current().state(ReviewedClusters)["etcd"] = ReviewResult(patroni=patroni)
 
         record(model or cluster(1), program=program)
@@ -313,7 +313,7 @@ def test_only_a_recovery_waits_for_a_new_scope(monkeypatch, shown, is_recovery):
         return ScopesReading((main, new), began=sum(slept), ended=sum(slept))
 
     def program():
-        patroni = PatroniBaseline(reading, required_wait=lambda _: None, is_recovery=is_recovery)
+        patroni = PatroniBaseline(reading, (), lambda _: None, is_recovery=is_recovery)
         run.current().state(ReviewedClusters)["etcd"] = ReviewResult(patroni=patroni)
 
     reader = SimpleNamespace(read=read, query_voters=lambda: ({}, set()))
