@@ -13,6 +13,10 @@ from tests.live import disasters
 
 pytestmark = [pytest.mark.feature("on-call", "patroni"), pytest.mark.slow]
 
+STOP_POSTGRESQL = (
+    "cd /var/lib/postgresql; runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl stop -D pair"
+)
+
 
 @pytest.fixture(scope="module")
 def drills(lab_of_file, tmp_path_factory):
@@ -68,3 +72,32 @@ def test_restart_of_the_stale_former_primary_fails_the_drill(drill, monkeypatch)
     plant(monkeypatch, address, f"restart main {name}")
     with pytest.raises(Violation, match=NO_ROW_LOST):
         drill.recover()
+
+
+def test_a_stale_leader_on_a_later_timeline_is_not_resumed(drill):
+    stale, last = (f"node{number_of(each)}" for each in (drill.replica, drill.primary))
+    drill.pair.patronictl("switchover", "--candidate", stale, "--force")
+    drill.wait_for_primary(drill.replica)
+    drill.pair.eventually("a replica", drill.pair.is_replicating)
+    drill.primary, drill.replica = drill.replica, drill.primary
+    disasters.power_outage_with_a_stale_former_primary(drill)
+    restart = f"{FIND_CONFIGURATION}; patronictl restart main"
+
+    def start(server, name):
+        drill.pair.eventually(
+            f"a start of {name}",
+            lambda: (
+                not drill.scene.shell_on(server, f"{restart} {name} --force").status
+                and drill.pair.leader == name
+            ),
+        )
+
+    start(drill.primary, stale)
+    # A leader deletes the later lines of `history`, so the keys no longer show its successor.
+    drill.pair.eventually("a cut history", lambda: last not in drill.pair.patronictl("history"))
+    assert f"do not resume yet: {stale} may be a stale primary" in drill.scene.status().text
+
+    drill.run(drill.primary, STOP_POSTGRESQL)
+    drill.wait_for_primary()
+    start(drill.replica, last)
+    drill.recover()

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from etcd_component.etcd_api import errors
 from etcd_component.guest.files import file_edit, file_set, safe_files
-from etcd_component.guest.patroni import memory, patroni_defects
+from etcd_component.guest.patroni import memory, patroni_defects, timelines
 from etcd_component.guest.programs import access, configuration, etcd_login, other_keys
 from etcd_component.guest.programs.access import ConnectionSettings
 from etcd_component.guest.programs.configuration import ProgramConfiguration
@@ -139,6 +139,7 @@ def _identify(
         scope=str(found.values.get("scope", "")),
         prefix=found.keys,
         variables=found.scope_variables,
+        timeline=timelines.find_highest(found),
     )
 
 

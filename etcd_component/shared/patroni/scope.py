@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from etcd_component.shared.io.printable import printable
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Collection, Mapping
 
 V2, V3 = "v2", "v3"
 _LONGEST_PREFIX = 60
@@ -136,16 +136,16 @@ class Scope:
         """The highest timeline that `history` or a member shows."""
         return max([self.timeline, *(each.timeline for each in self.servers)])
 
-    @property
-    def may_have_stale_leader(self) -> bool:
-        """Whether a member may have succeeded the leader, and would lose its commits at a resume.
+    def may_have_stale_leader(self, on_disk: Mapping[str, int] | None = None) -> bool:
+        """Return whether a member may have succeeded the leader, and lose its commits at a resume.
 
-        A leader cuts `history` back to its own timeline. On timeline 1, any other former primary
-        still gives it away, because that can only have come later.
+        A leader cuts `history` back to its own timeline, so the keys cannot show whether another
+        former primary came before it. Only `on_disk` can, which has the members' highest timelines.
         """
         timeline = self.leading.timeline if self.leading else 0
-        has_rival = any(each.was_primary and each.name != self.leader for each in self.servers)
-        return 0 < timeline < self.last_timeline or (timeline == 1 and has_rival)
+        rivals = (e.name for e in self.servers if e.was_primary and e.name != self.leader)
+        earlier = {name for name, each in (on_disk or {}).items() if 0 < each < timeline}
+        return 0 < timeline < self.last_timeline or not earlier.issuperset(rivals)
 
     @property
     def is_live(self) -> bool:

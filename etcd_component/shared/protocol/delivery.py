@@ -207,6 +207,8 @@ class ClientProgram:
     """
     uptime: int | None = field(default=None, compare=False)
     """The seconds since a running Patroni was started; None for any other program."""
+    timeline: int = field(default=0, compare=False)
+    """The highest timeline in the data directory of Patroni's PostgreSQL; 0 if unknown."""
 
     @property
     def member_key(self) -> str:

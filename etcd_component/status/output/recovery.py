@@ -91,7 +91,7 @@ def _describe_scope(
     claims = (e.name for e in new.servers if e.is_primary and e.is_running and not new.is_silent(e))
     if rivals := [name for name in claims if name != new.leader]:
         return f"has the {role} {new.leader}, but {join_words(rivals)} may be a primary too", True
-    if new.has_pause and new.may_have_stale_leader:
+    if new.has_pause and new.may_have_stale_leader():
         return f"has the {role} {new.leader}, which may be stale. Do not resume it yet", True
     if old is None or not old.leading:
         return f"has the {role} {new.leader}", False

@@ -109,15 +109,17 @@ def leader_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]
 
 
 def _advise_resume(scope: Scope, view: PostgresView) -> Remedy:
-    if scope.may_have_stale_leader:
+    servers = ScopeServers(scope, view)
+    on_disk = {name: program.timeline for name, (_, program) in servers.patronis.items()}
+    if scope.may_have_stale_leader(on_disk):
         return by_hand(
             Action.DECIDE,
             f"do not resume yet: {scope.leader} may be a stale primary, and a resume would discard"
             " the commits of its successor. Run `pg_controldata DATA_DIR` on every server; if one"
             f" has a higher timeline in any line, stop PostgreSQL on {scope.leader}, and start it"
-            " there",
+            " there. Resume only if none has",
         )
-    if steps := cures.end_pause(ScopeServers(scope, view)):
+    if steps := cures.end_pause(servers):
         return Remedy("once the pause is no longer needed, {steps}", steps=steps)
     # Advise a check before the resume. If Patroni resumes while the primary is cut off, a replica
     # promotes itself to a second primary. The key of a dead leader stays listed for one `ttl`.

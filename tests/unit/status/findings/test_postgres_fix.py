@@ -51,18 +51,24 @@ def failover(number):
     return number, f"failover main --candidate db-{number} --force"
 
 
-def answer(number, state):
+def answer(number, state, timeline=0):
     if state == DEAD:
         return DeliveryReport("pg", "timed out", has_answered=False)
     uptime = {UP: 31, BOOTED: 30}.get(state)
-    return server(name=f"db-{number}", scope="main", is_running=state != STOPPED, uptime=uptime)
+    return server(
+        name=f"db-{number}",
+        scope="main",
+        is_running=state != STOPPED,
+        uptime=uptime,
+        timeline=timeline,
+    )
 
 
 @pytest.fixture
 def status(well):
     """Each member is the value of its key, or None. `hosts` has the state of each server."""
 
-    def report(members, keys=(), hosts=(UP, UP), uptime=600, etcd=lambda seen: seen):
+    def report(members, keys=(), hosts=(UP, UP), uptime=600, etcd=lambda seen: seen, on_disk=()):
         values = {"config": {"ttl": 30}, "status": {"optime": END}, **dict(keys)}
         values["initialize"] = "7589012345678901234"
         for n, member in enumerate(members, 1):
@@ -72,7 +78,10 @@ def status(well):
         texts = {k: v if isinstance(v, str) else json.dumps(v) for k, v in values.items() if v}
         reading = read(Store({PREFIX + k: v for k, v in texts.items()}), [PREFIX], leases=False)
         seen = with_hosted_client(replace(well, cluster=replace(well.cluster, access=ACCESS)))
-        answers = {f"10.0.1.{n}": answer(n, each) for n, each in enumerate(hosts, 1)}
+        answers = {
+            f"10.0.1.{n}": answer(n, each, dict(on_disk).get(n, 0))
+            for n, each in enumerate(hosts, 1)
+        }
         seen = replace(seen, servers={"pg": answers} if hosts else {})
         for seq in (1, 2, 3):
             seen = with_status(seen, seq, started=seen.time - uptime)
@@ -337,9 +346,23 @@ def test_a_leader_that_may_be_stale_is_not_resumed_in_words_either(status, membe
     assert "pg_controldata" in said
 
 
+def beside_a_former_primary(status, timeline, **servers):
+    """Return the status of a paused leader on timeline 2, whose rival has this one on its disk."""
+    members, keys = (DEMOTED, PRIMARY | {"timeline": 2}), PAUSE | {"leader": "db-2"}
+    return status(members, keys | history("db-2"), on_disk={1: timeline, 2: 2}, **servers)
+
+
 def test_a_former_primary_does_not_delay_the_resume_of_its_successor(status):
-    members = DEMOTED, PRIMARY | {"timeline": 2}
-    assert fix(status(members, PAUSE | {"leader": "db-2"} | history("db-2"))) == [(2, RESUME)]
+    assert fix(beside_a_former_primary(status, 1)) == [(2, RESUME)]
+
+
+@pytest.mark.parametrize(
+    ("timeline", "hosts"), [(3, (UP, UP)), (2, (UP, UP)), (0, (UP, UP)), (1, ())]
+)
+def test_only_its_disk_proves_that_a_former_primary_came_before_the_leader(status, timeline, hosts):
+    report = beside_a_former_primary(status, timeline, hosts=hosts)
+    assert fix(report) == []
+    assert "do not resume yet: db-2 may be a stale primary" in words(report)
 
 
 @pytest.mark.parametrize("doubt", [{"uptime": 29}, {"hosts": (DEAD, UP)}])
