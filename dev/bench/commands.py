@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from statistics import median
 
-from dev.bench.site import SIZE, UP_WITH_PREVIEW, Site
+from dev.bench.site import SIZE, Site
 from dev.bench.table import Columns, Figures, figures_table, spread, table
 from dev.bench.turns import in_turns
 from dev.clients.gateway import Access, Member
@@ -134,7 +134,7 @@ def _time_updates(site: Site) -> Figures:
         figures = {
             _BARE_UPDATE: site.up().seconds,
             "pulumi preview": site.pulumi("preview").seconds,
-            "pulumi up": site.pulumi(*UP_WITH_PREVIEW).seconds,
+            "pulumi up": site.up_with_preview().seconds,
         }
         site.command("up", "--yes", "--skip-preview")
         return {**figures, "etcd-cluster up": site.command("up", "--yes").seconds}

@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from dev.bench import adoption, bare, defrag
-from dev.bench.site import CHANGE, SIZE, SIZES, UP_WITH_PREVIEW, Site
+from dev.bench.site import CHANGE, SIZE, SIZES, Site
 from dev.bench.table import Columns, Figures, figures_table
 from dev.bench.turns import in_turns, noted
 from dev.bench.writing import rows_of, under_writes
@@ -100,7 +100,7 @@ def _steps(site: Site, size: int, *, is_whole: bool) -> Iterator[Figures]:
     yield {"bare": bare.put_cluster(site, size)}
     yield {"create": _create(site, size)}
     with site.restarting(0):
-        yield {"no change": site.pulumi(*UP_WITH_PREVIEW).seconds}
+        yield {"no change": site.up_with_preview().seconds}
     if is_whole:
         yield {"status": site.command("status").seconds}
     with site.lab.delayed_ssh(_ROUND_TRIP_MS):
@@ -120,4 +120,4 @@ def _change_members(
 def _create(site: Site, size: int) -> float:
     """Create the stack with an empty state on new machines, and return the seconds."""
     site.start_over(size)
-    return site.pulumi(*UP_WITH_PREVIEW).seconds
+    return site.up_with_preview().seconds

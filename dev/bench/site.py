@@ -31,7 +31,6 @@ SIZES: Mapping[int, str] = {1: "one", 3: "three", 5: "five"}
 CHANGE: dict[str, Any] = {"etcd_snapshot_count": 20000}
 """A setting with a value that needs a restart of each member."""
 
-UP_WITH_PREVIEW = ("up", "--yes")
 
 _LAB = "bench:10.10.15"
 """The name and the subnet of the lab, unless ETCD_BENCH_LAB has others."""
@@ -197,12 +196,17 @@ class Site:
 
     def start_up_with_preview(self) -> Run:
         """Start `pulumi up`, as people type it."""
-        return self.stack.started(*UP_WITH_PREVIEW)
+        return self.stack.started("up", "--yes")
 
     def up(self) -> Measured:
         """Settle, and measure an update."""
         self.settle()
         return measure(self.start_up())
+
+    def up_with_preview(self) -> Measured:
+        """Settle, and measure an update with its preview."""
+        self.settle()
+        return measure(self.start_up_with_preview())
 
     def costs_of_up(self, name: str) -> Figures:
         """Return the seconds of an update as `name`, and further figures that begin with that name.
