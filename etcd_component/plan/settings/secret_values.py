@@ -17,7 +17,7 @@ def refuse_exposed(stack: StackPlan) -> Iterator[Message]:
         text = Coded(
             "secret-exposed",
             "it is a secret, but the state and previews would show it in plain text, because"
-            " only passwords and private keys stay encrypted",
+            " only passwords, private keys and access keys stay encrypted",
         )
         fix = Text(
             "{undo}use a value that is not confidential, and {how}",
