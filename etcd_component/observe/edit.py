@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from etcd_component.observe.clients import client_servers, known_members, patroni
+from etcd_component.observe.clients import client_servers, patroni
 from etcd_component.observe.connections import sudo_settings
 from etcd_component.observe.nodes import clocks, installed_instances, unreachable
 from etcd_component.observe.restore import restore_file
@@ -25,4 +25,4 @@ def observe(plan: StackPlan, *, may_connect: bool = True) -> StackPlan:
         replacing = (each for each in plan.clusters if replaced_members(plan) & {*each.members})
         listed = {each.cluster.name: unreachable.listed_members(each) for each in replacing}
         seen = replace(seen, before_replacement=listed)
-    return known_members.observe_for_preview(replace(plan, observed=seen))
+    return replace(plan, observed=seen)

@@ -107,7 +107,7 @@ def test_each_way_to_take_the_known_member_away_waits_except_a_cure(nodes, proje
         stack.edit(etcd_quota="64MiB")
         assert "the restart of etcd-1 waits" in words(stack.preview())
         fill(client)
-        assert "so the restart of etcd-1 does not wait" in words(stack.up())
+        assert "so the update does not wait" in words(stack.up())
 
 
 def test_a_new_port_is_unknown_to_patroni_and_a_founder_is_known(nodes, project, connect):

@@ -228,9 +228,7 @@ class _Sweep:
             self._try_to_disarm(voter)
             if not (survey := self._survey()).has_alarm:
                 found = self._patroni.assess(voter, survey.members)
-        if (wait := found.wait) and not wait.seconds:
-            self._warn_once(Text("{text}. {advice}", text=wait.text, advice=wait.advice))
-        elif wait and not (found.dangers or survey.has_alarm):
+        if not (found.dangers or survey.has_alarm) and (wait := self._patroni.find_wait(found)):
             terminal.show(Text("{text}. {advice}", text=wait.text, advice=wait.advice))
             time.sleep(wait.seconds)
             survey = self._survey()

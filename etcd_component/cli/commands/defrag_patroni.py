@@ -28,10 +28,9 @@ from etcd_component.plan.delivery.login_verdicts import (
 )
 from etcd_component.plan.delivery.reachability_types import Interruption, Obstacle, Reachability
 from etcd_component.plan.observations import LoginsView, PatroniView
-from etcd_component.plan.patroni import judge
+from etcd_component.plan.patroni import judge, known_members
 from etcd_component.plan.patroni.departures import History
 from etcd_component.plan.patroni.judge import Harm
-from etcd_component.plan.patroni.known_members import longest_wait
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
 from etcd_component.remote_agent.calls import Agent
 from etcd_component.render.defrag import needs_restarts
@@ -71,8 +70,10 @@ class Assessment:
     """The Patronis whose login no check can try, as on a server outside `hosts`."""
     write_obstacle: str = ""
     """Why Patroni cannot be paused; empty if it can."""
-    wait: Wait | None = None
-    """The time until each Patroni knows another voter that it reaches."""
+    departures: Sequence[Departure] = ()
+    """The defragmentation as seen by the Patronis that may know no other voter yet."""
+    exposed: Sequence[Scope] = ()
+    """The scopes for which these departures wait."""
 
 
 class PatroniCheck:
@@ -116,9 +117,27 @@ class PatroniCheck:
             *_find_learners(reading, keys.learners),
             *_find_last_voter(seen, step),
         ]
+        exposed = known_members.exposed_scopes(
+            keys.reading, self._declared, self.accepted, serves_pigsty=self._cluster.serves_pigsty
+        )
         departure = self._history.departure(step.change, step.voters, dict.fromkeys(voters))
-        wait = self._find_wait(departure, reading, seen)
-        return Assessment(dangers, [*map(_name, unseen)], keys.write_obstacle, wait)
+        departures = [*reachability.behind_firewalls(departure, seen)]
+        if exposed and self._history.may_need_wait(departure):
+            departures.append(departure)
+        return Assessment(dangers, [*map(_name, unseen)], keys.write_obstacle, departures, exposed)
+
+    def find_wait(self, found: Assessment) -> Wait | None:
+        """Ask the other voters' nodes how long Patroni needs to learn of one; None for no wait."""
+        others = {name for each in found.departures for name in each.others}
+        agents = {
+            each.name: Agent(
+                self._stack.login(each.files.login), self._cluster.name, each.name, each.files.owner
+            )
+            for each in self._cluster.members
+            if each.files and each.name in others
+        }
+        wait = known_members.longest_wait(found.departures, found.exposed, ask_agents(agents))
+        return wait if wait and wait.seconds else None
 
     def describe_recovery(self) -> tuple[str, bool]:
         """Say whether each scope has a primary now, and whether that is a warning.
@@ -135,24 +154,6 @@ class PatroniCheck:
         return describe_primaries(
             cluster.name, before, after, stopped or (), expects_patroni=bool(self._declared)
         )
-
-    def _find_wait(
-        self, departure: Departure, reading: ScopesReading, seen: Reachability
-    ) -> Wait | None:
-        """Ask the other voters' nodes for their ages, if a Patroni may know none of them yet."""
-        departures = [*reachability.behind_firewalls(departure, seen)]
-        running = judge.running(reading)
-        if running and self._history.may_need_wait(departure):
-            departures.append(departure)
-        others = {name for each in departures for name in each.others}
-        agents = {
-            each.name: Agent(
-                self._stack.login(each.files.login), self._cluster.name, each.name, each.files.owner
-            )
-            for each in self._cluster.members
-            if each.files and each.name in others
-        }
-        return longest_wait(departures, running, ask_agents(agents))
 
     def _logins(self) -> dict[str, Login]:
         return {e.name: self._stack.login(e.login) for e in self._cluster.members if e.login}

@@ -16,6 +16,7 @@ from etcd_component.debug_log.errors import ignoring
 from etcd_component.inventory import Configuration
 from etcd_component.model import Instance, InvalidInventory, Login, releases
 from etcd_component.observe import edit
+from etcd_component.observe.clients import known_members
 from etcd_component.observe.connections import logins, sudo_settings, uploads
 from etcd_component.observe.existing_etcd.adoption import inspect_cluster
 from etcd_component.plan import checks
@@ -159,7 +160,8 @@ def _review(plan: StackPlan) -> StackPlan:
     for warning in plan.configuration.warnings:
         terminal.say("warning: " + warning)
     if plan.previous.available:
-        plan = checks.run_stages(edit.observe(plan), *checks.PREFLIGHT)
+        plan = known_members.observe_for_preview(edit.observe(plan))
+        plan = checks.run_stages(plan, *checks.PREFLIGHT)
     elif any(each.adopting for each in plan.clusters):
         plan = checks.run_stages(plan, checks.CheckStage.PRECONDITION)
     if not plan.refusals:

@@ -23,22 +23,21 @@ from etcd_component.shared.protocol.endpoint import Endpoint
 def observe_for_preview(stack: StackPlan) -> StackPlan:
     """Query the members in a preview, in each cluster where a scope may require a wait.
 
-    Answers that the plan already has are kept, so this can be repeated after the servers' probes.
+    Call this last, because Patroni's keys and the servers' probes decide which members are asked.
     """
-    found = {**stack.observed.endpoints}
+    found = {}
     for plan in stack.clusters if stack.run.is_preview else ():
         view = stack.observed.patroni.get(plan.cluster.name)
         if not (view and known_members.scopes_to_wait_for(plan, view.reading)):
             continue
         if departures := find_departures(stack, plan):
-            seen = found.get(plan.cluster.name, {})
-            unasked = {
+            present = {
                 name: node
                 for each in departures
                 for name, node in each.others.items()
-                if name not in {*each.arriving, *seen}
+                if name not in each.arriving
             }
-            found[plan.cluster.name] = {**seen, **ask_members(plan, unasked)}
+            found[plan.cluster.name] = ask_members(plan, present)
     return replace(stack, observed=replace(stack.observed, endpoints=found))
 
 

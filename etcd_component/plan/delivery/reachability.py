@@ -186,11 +186,15 @@ def find_departures(stack: StackPlan, plan: ClusterPlan) -> list[Departure]:
     The servers are probed again for a removal, after the joins, so their probes add none here.
     """
     found, history = [*plan.departures], History.of_update(plan)
-    nodes = {each.name: each.node for each in (*plan.leaving, *plan.cluster.present)}
+    nodes = {each.name: each.node for each in plan.leaving}
+    nodes |= {each.name: each.node for each in plan.cluster.present}
     voters = {name: nodes.get(name) for name in endpoints_before(plan)}
-    for step, seen in find_interruptions(stack, plan, recovery.classify(stack, plan)):
+    steps = recovery.classify(stack, plan)
+    for step, seen in find_interruptions(stack, plan, steps):
         departure = history.departure(step.change, step.voters, voters)
         if step.change is DepartureKind.REPLACEMENT and history.may_need_wait(departure):
+            # The restarts of a cure come after all joins, and so after a replacement.
+            departure = replace(departure, delays_recovery=steps.is_cure)
             found.append(departure)
         if step.change is not DepartureKind.REMOVAL:
             found += behind_firewalls(

@@ -6,7 +6,7 @@ until it restarts, even in a pause.
 """
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.database_servers import IF_CUT_OFF
@@ -33,15 +33,32 @@ _WHILE_WAITING = (
 
 
 def scopes_to_wait_for(plan: ClusterPlan, reading: ScopesReading) -> list[Scope]:
-    """Return the protected scopes that run, or a stand-in if they may run unseen."""
+    """Return the scopes that an update waits for; see `exposed_scopes`."""
     settings = plan.cluster.settings
+    return exposed_scopes(
+        reading,
+        settings.patroni_prefixes,
+        settings.accept_demotion,
+        serves_pigsty=bool(settings.pigsty_paths),
+    )
+
+
+def exposed_scopes(
+    reading: ScopesReading,
+    prefixes: Collection[str],
+    accepted: Collection[str],
+    *,
+    serves_pigsty: bool,
+) -> list[Scope]:
+    """Return the protected scopes that run, or a stand-in if they may run unseen.
+
+    `prefixes` are those of the declared clients for Patroni.
+    """
     used = [each for each in reading.scopes if each.servers]
     if used or not (reading.error or reading.skipped):
-        return judge.protected(used, settings.accept_demotion)
-    declared = [Scope(each) for each in settings.patroni_prefixes]
-    is_expected = judge.protected(declared, settings.accept_demotion) or (
-        settings.pigsty_paths and not declared
-    )
+        return judge.protected(used, accepted)
+    declared = [Scope(each) for each in prefixes]
+    is_expected = judge.protected(declared, accepted) or (serves_pigsty and not declared)
     return [_UNREAD] if is_expected else []
 
 
@@ -73,15 +90,16 @@ def compute_wait(
         names=join_words(others),
         longest=longest,
     )
-    # A full database needs a defragmentation, or the restarts that apply a higher quota, so skip
-    # the wait for Patroni then. A removal and a new endpoint still wait, as they free no space.
-    needs_space = departure.change.is_brief and any(each.is_full for each in seen.values())
+    # A full database needs the restarts that apply a higher quota, so skip the wait for Patroni
+    # then. A removal and a new endpoint still wait, because they free no space.
+    needs_space = departure.change is DepartureKind.RESTART and any(
+        s.is_full for s in seen.values()
+    )
     if departure.delays_recovery or needs_space or not (usable and going & serving):
         text = Coded(
             "departure-without-wait",
-            "{reason}. A recovery comes first, so {subject} does not wait for that",
+            "{reason}. A recovery comes first, so the update does not wait for that",
             reason=reason,
-            subject=subject,
         )
         return Wait(
             0,

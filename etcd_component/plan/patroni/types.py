@@ -13,10 +13,10 @@ from etcd_component.shared.patroni.scope import Scope
 class DepartureKind(Enum):
     """The ways to take a member away, in the order of an update. Messages use the values."""
 
-    REPLACEMENT = "replacement"
-    """Pulumi's `--replace`, by which a member leaves and joins again."""
     NEW_ENDPOINT = "change of the endpoint"
     LOSS = "loss"
+    REPLACEMENT = "replacement"
+    """Pulumi's `--replace`, by which a member leaves and joins again."""
     RESTART = "restart"
     REMOVAL = "removal"
     DEFRAGMENTATION = "defragmentation"

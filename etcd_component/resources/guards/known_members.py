@@ -24,18 +24,19 @@ _PROGRESS_SECONDS = 30
 def wait_before(
     plan: ClusterPlan,
     patroni: PatroniBaseline | None,
-    *changes: DepartureKind,
-    after: Sequence[pulumi.Resource] = (),
+    change: DepartureKind,
+    earlier: Sequence[pulumi.Resource] = (),
+    member: str = "",
 ) -> pulumi.ResourceOptions:
     """Return options that delay a resource until Patroni knows another member.
 
-    The wait, if one is needed, begins once `after` has finished.
+    The wait, if one is needed, begins after `earlier`. With `member`, only its departure counts.
     """
-    planned = patroni.departures if patroni else ()
-    departures = [each for each in planned if each.change in changes]
+    planned = (each for each in (patroni.departures if patroni else ()) if each.change is change)
+    departures = [each for each in planned if not member or member in each.going]
     if patroni is None or not departures:
         return pulumi.ResourceOptions()
-    unfinished, failed = ordering.find_unfinished(after), run.current().failed
+    unfinished, failed = ordering.find_unfinished(earlier), run.current().failed
 
     async def waited() -> Sequence[pulumi.Resource]:
         # Skip the wait only after a real failure. A new step that `--target` leaves out is

@@ -20,9 +20,12 @@ from etcd_component.resources.steps.instance.steps import Steps
 
 
 def join(
-    instance: Instance, bootstrap: pulumi.Stash, after: Sequence[pulumi.Resource]
+    instance: Instance,
+    bootstrap: pulumi.Stash,
+    after: Sequence[pulumi.Resource],
+    wait: pulumi.ResourceOptions | None = None,
 ) -> StepCommand:
-    """Bootstrap the cluster, join it, or rejoin, once all in `after` are done.
+    """Bootstrap the cluster, join it, or rejoin, once all in `after` are done and `wait` is over.
 
     The step ends when the member runs in the cluster. The `output` of `bootstrap` is a list of the
     cluster token and then the founders, each as `name=peer-url`.
@@ -69,7 +72,7 @@ def join(
         update=update,
         delete=leave,
         stdin=logins,
-        opts=ordering.after(after, opts),
+        opts=ordering.after(after, opts).merge(wait),
     )
 
 

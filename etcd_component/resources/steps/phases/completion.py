@@ -47,10 +47,8 @@ def wait_before_deletions(
     By then, Patroni must know a member that remains.
     """
     opts = pulumi.ResourceOptions(depends_on=leader_placed)
-    opts = opts.merge(wait_before(context.plan, context.patroni, DepartureKind.LOSS, after=after))
+    opts = opts.merge(wait_before(context.plan, context.patroni, DepartureKind.LOSS, after))
     # After an unfinished destroy, `change_members` has already waited and removed the members.
     if not context.plan.unfinished_destroy:
-        opts = opts.merge(
-            wait_before(context.plan, context.patroni, DepartureKind.REMOVAL, after=after)
-        )
+        opts = opts.merge(wait_before(context.plan, context.patroni, DepartureKind.REMOVAL, after))
     return opts.depends_on

@@ -57,8 +57,7 @@ def create_credentials(
     pki = Pki(cluster, plan.pki, plan.delivery, plan.disconnects, revoked, protected)
     # If a member gets a new endpoint, its new certificate is not valid for its previous address. So
     # wait until Patroni knows another member before any step runs, and not only before the restart.
-    # The engine removes a member for `--replace` ahead of the joins, so that wait is here too.
-    patroni_wait = wait_before(plan, patroni, DepartureKind.REPLACEMENT, DepartureKind.NEW_ENDPOINT)
+    patroni_wait = wait_before(plan, patroni, DepartureKind.NEW_ENDPOINT)
     reading, now = clock.read(plan, protected.merge(patroni_wait))
     # Register the clock, the owner and root's password in this order in all updates, although only
     # some updates record a dependency between them. With `--target`, the engine fails if a resource

@@ -107,11 +107,11 @@ def _join(
     after: Sequence[pulumi.Resource],
 ) -> dict[str, StepCommand]:
     """Join the voters, then the learners."""
-    voters = {
-        voter.name: member.join(instances[voter.name], bootstrap, after)
-        for voter in context.cluster.voters
-        if voter.name in instances
-    }
+    voters: dict[str, StepCommand] = {}
+    for name in filter(instances.__contains__, (each.name for each in context.cluster.voters)):
+        # With `--replace`, the engine makes the member leave as soon as this step is registered.
+        wait = wait_before(context.plan, context.patroni, DepartureKind.REPLACEMENT, after, name)
+        voters[name] = member.join(instances[name], bootstrap, after, wait)
     return {
         name: voters.get(name) or member.join(instance, bootstrap, [*after, *voters.values()])
         for name, instance in instances.items()
@@ -155,7 +155,7 @@ def _roll_out(
     plan = context.plan
     rollouts: dict[str, StepCommand] = {}
     trust = TrustGuard(context, restarts=True)
-    patroni_wait = wait_before(plan, context.patroni, DepartureKind.RESTART, after=joined)
+    patroni_wait = wait_before(plan, context.patroni, DepartureKind.RESTART, joined)
     for name in filter(instances.__contains__, names_of(plan.restart_order)):
         previous = [] if plan.bootstrap.is_first_attempt else list(rollouts.values())
         order = ordering.after([*restored, *previous])
@@ -174,6 +174,6 @@ def _leave_after_destroy(
     if not context.plan.unfinished_destroy:
         return []
     opts = context.child_options.merge(
-        wait_before(context.plan, context.patroni, DepartureKind.REMOVAL, after=after)
+        wait_before(context.plan, context.patroni, DepartureKind.REMOVAL, after)
     )
     return unfinished_destroy.leave(context, after, opts)

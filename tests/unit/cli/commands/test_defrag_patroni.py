@@ -160,10 +160,15 @@ def test_no_voter_waits_without_a_protected_scope(defrag, fake, situation):
 
 
 def test_the_cure_for_nospace_does_not_wait_for_patroni(defrag, fake):
-    fake.ages, fake.has_alarm = dict.fromkeys(fake.ages, 0), True
+    fake.ages, fake.has_alarm = {}, True  # A question for an age would fail.
     result = defrag(version="3.6.5", founders=1)
     assert (result.ends, result.waits) == ((0, 3), [])
-    assert "so the defragmentation of etcd-1 does not wait for that" in result.text
+
+
+def test_a_declared_scope_that_may_be_among_skipped_keys_is_waited_for(defrag, fake):
+    fake.ages = dict.fromkeys(fake.ages, 0)
+    result = defrag(founders=1, reading=ScopesReading(skipped=("/pg/",)))
+    assert (result.ends, len(result.waits)) == ((0, 3), 1)
 
 
 def test_a_danger_that_arises_during_the_wait_is_refused(defrag, fake):

@@ -6,6 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.advice.message import Rank
+from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import departures, known_members
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -22,13 +23,13 @@ YOUNG = Endpoint(30, serving=ALL)
 MAIN = ScopesReading((scope(),))
 
 
-def announced(after, *, founders=1, reading=MAIN, second=YOUNG, third=YOUNG, tainted=()):
+def announced(after, *, founders=1, reading=MAIN, second=YOUNG, third=YOUNG, tainted=(), **view):
     seen = {name: each for name, each in (("etcd-2", second), ("etcd-3", third)) if each}
     stack = stack_plan_of(grown(founders), after)
     members = [ResourceRecord(e, "Command", tainted=True, membership_of=e) for e in tainted]
     stack = having_seen(
         replace(stack, previous=replace(stack.previous, resources=tuple(members))),
-        patroni={"etcd": PatroniView(reading)},
+        patroni={"etcd": PatroniView(reading, **view)},
         endpoints={"etcd": seen},
     )
     return [*known_members.warn_of_waits(stack)]
@@ -71,6 +72,12 @@ def test_pulumi_replaces_the_only_known_member_once_another_is_old_enough():
     assert not announced(THREE, tainted=["etcd-2"])
 
 
+def test_a_replacement_does_not_delay_the_cure_of_nospace():
+    after, full = of_members(1, 2, 3, **MORE_QUOTA), replace(YOUNG, is_full=True)
+    found = announced(after, tainted=["etcd-1"], second=full, alarms=(NOSPACE,), raises_quota=True)
+    assert {each.code for each in found} == {"departure-without-wait"}
+
+
 def test_the_words_of_a_wait_and_of_a_recovery_without_one():
     reason = (
         "Patroni in scope main may not know etcd-2 and etcd-3 yet. It takes up to 330 s to learn of"
@@ -79,9 +86,7 @@ def test_the_words_of_a_wait_and_of_a_recovery_without_one():
     )
     (wait,), (cure,) = announced(WITHOUT_FIRST), announced(with_first(THREE, lost=True))
     assert wait.text == f"the removal of etcd-1 waits 300 s, because {reason}."
-    assert cure.text == (
-        f"{reason}. A recovery comes first, so the loss of etcd-1 does not wait for that."
-    )
+    assert cure.text == f"{reason}. A recovery comes first, so the update does not wait for that."
     assert (wait.rank, cure.rank) == (Rank.WARNING, Rank.URGENT)
 
 

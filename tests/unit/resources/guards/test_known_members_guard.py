@@ -85,12 +85,12 @@ def test_a_firewall_makes_a_restart_wait_although_a_founder_stays(update):
     assert {"etcd-4-member", "etcd-1-rollout"} & registered == {"etcd-4-member"}
 
 
-def test_the_wait_for_a_replacement_comes_before_any_step_on_a_node(update):
+def test_the_wait_for_a_replacement_delays_no_other_join(update):
     voters = {each.name: each.node for each in THREE.instances}
     history = History.of_update(plan_of(grown(1), THREE))
     replacement = history.departure(DepartureKind.REPLACEMENT, ["etcd-1"], voters)
     registered, _ = update(THREE, scope(), further=[replacement])
-    assert registered.isdisjoint({"etcd-1-node", "etcd-1-member"})
+    assert {"etcd-1-member", "etcd-2-member"} & registered == {"etcd-2-member"}
 
 
 @pytest.mark.parametrize("failed", [[], ["etcd-2-rollout"]])
