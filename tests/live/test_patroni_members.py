@@ -64,11 +64,15 @@ def test_the_first_member_is_removed_right_after_a_growth(pair, nodes, project, 
         assert UNTOUCHED in done
 
 
-def test_the_first_member_is_defragmented_right_after_a_growth(pair, nodes, project, tmp_path):
+def test_the_first_member_is_defragmented_right_after_a_growth(
+    pair, nodes, project, connect, tmp_path
+):
     # With a client for Kubernetes, each voter restarts for its defragmentation.
-    stack = project.running(
-        inventory(nodes, 1, etcd_clients=CLIENTS | {"k8s": {"kind": "kubernetes"}})
-    )
+    clients = CLIENTS | {"k8s": {"kind": "kubernetes"}}
+    stack = project.running(inventory(nodes, 1, etcd_clients=clients, etcd_cert_logins=True))
+    etcdctl = connect(stack)
+    for _ in range(15):  # A database below 1 MiB is left alone.
+        etcdctl("put", "blob", "x" * 100_000)
     install_client_files(stack, pair, "pg-main", tmp_path)
     pair.start(**SHORT_TIMES)
 
@@ -76,7 +80,7 @@ def test_the_first_member_is_defragmented_right_after_a_growth(pair, nodes, proj
         declare(stack, nodes, 1, 2, 3)
         stack.up()
         before = processes(nodes, 3)
-        printed = " ".join(in_project(stack, "etcd-cluster defrag", seconds=600).split())
+        printed = " ".join(in_project(stack, "etcd-cluster defrag --compact", seconds=600).split())
         assert len(re.findall(r"the defragmentation of etcd-1 waits \d+ s", printed)) == 1
         assert {*before}.isdisjoint(processes(nodes, 3))
 
