@@ -78,7 +78,7 @@ def test_a_stale_leader_on_a_later_timeline_is_not_resumed(drill):
     stale, last = (f"node{number_of(each)}" for each in (drill.replica, drill.primary))
     drill.pair.patronictl("switchover", "--candidate", stale, "--force")
     drill.wait_for_primary(drill.replica)
-    drill.pair.eventually("a replica", drill.pair.is_replicating)
+    drill.pair.eventually("a replica", lambda: drill.pair.is_replicating)
     drill.primary, drill.replica = drill.replica, drill.primary
     disasters.power_outage_with_a_stale_former_primary(drill)
     restart = f"{FIND_CONFIGURATION}; patronictl restart main"
