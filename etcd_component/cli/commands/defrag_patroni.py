@@ -29,7 +29,7 @@ from etcd_component.plan.delivery.login_verdicts import (
 from etcd_component.plan.delivery.reachability_types import Interruption, Obstacle, Reachability
 from etcd_component.plan.observations import LoginsView, PatroniView
 from etcd_component.plan.patroni import judge, known_members
-from etcd_component.plan.patroni.departures import History
+from etcd_component.plan.patroni.departures import VoterHistory
 from etcd_component.plan.patroni.judge import Harm
 from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
 from etcd_component.remote_agent.calls import Agent
@@ -85,7 +85,7 @@ class PatroniCheck:
     def __init__(self, stack: Stack, cluster: DesiredCluster, record: ClusterRecord) -> None:
         """Prepare the checks. `record` is what the last update has stored of the cluster."""
         self._stack, self._cluster, self.accepted = stack, cluster, record.accept_demotion
-        self._history = History.of_record(record)
+        self._history = VoterHistory.of_record(record)
         self._is_unused = False
         self._declared = [*cluster.patroni_clients.values()]
         self._scopes: tuple[Scope, ...] = ()

@@ -19,7 +19,7 @@ from etcd_component.plan.delivery.reachability_types import (
 from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni import judge
-from etcd_component.plan.patroni.departures import History
+from etcd_component.plan.patroni.departures import VoterHistory
 from etcd_component.plan.patroni.types import Departure, DepartureKind
 from etcd_component.plan.types import ClusterPlan, MemberAction, StackPlan, names_of
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
@@ -185,7 +185,7 @@ def find_departures(stack: StackPlan, plan: ClusterPlan) -> list[Departure]:
 
     The servers are probed again for a removal, after the joins, so their probes add none here.
     """
-    found, history = [*plan.departures], History.of_update(plan)
+    found, history = [*plan.departures], VoterHistory.of_update(plan)
     nodes = {each.name: each.node for each in plan.leaving}
     nodes |= {each.name: each.node for each in plan.cluster.present}
     voters = {name: nodes.get(name) for name in endpoints_before(plan)}

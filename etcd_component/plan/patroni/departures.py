@@ -15,7 +15,7 @@ from etcd_component.state.records.cluster import ClusterRecord
 
 
 @dataclass(frozen=True, slots=True)
-class History:
+class VoterHistory:
     """How the voters came to their endpoints, which decides whether Patroni knows them."""
 
     founders: frozenset[str]
@@ -76,7 +76,7 @@ def find_all(plan: ClusterPlan) -> Iterator[Departure]:
     """Yield the departures of an edit before which a wait for Patroni may help."""
     if plan.mode is not Mode.UPDATE or plan.restore:
         return
-    history = History.of_update(plan)
+    history = VoterHistory.of_update(plan)
     steps = (history.departure(*each) for each in _list_steps(plan))
     yield from filter(history.may_need_wait, steps)
 

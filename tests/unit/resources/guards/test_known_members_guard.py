@@ -11,7 +11,7 @@ import pulumi
 import pytest
 
 from etcd_component.observe.clients import known_members as observed
-from etcd_component.plan.patroni.departures import History
+from etcd_component.plan.patroni.departures import VoterHistory
 from etcd_component.plan.patroni.types import DepartureKind
 from etcd_component.resources.guards import known_members
 from etcd_component.resources.messages import primaries
@@ -79,7 +79,7 @@ def test_a_firewall_makes_a_restart_wait_although_a_founder_stays(update):
     assert update(model, scope(), size=3) == (None, 0)
 
     reached = {each.name: each.node for each in model.instances[3:]}
-    history = History.of_update(plan_of(grown(3), model))
+    history = VoterHistory.of_update(plan_of(grown(3), model))
     restart = history.departure(DepartureKind.RESTART, ["etcd-1"], reached)
     registered, _ = update(model, scope(), size=3, further=[restart])
     assert {"etcd-4-member", "etcd-1-rollout"} & registered == {"etcd-4-member"}
@@ -87,7 +87,7 @@ def test_a_firewall_makes_a_restart_wait_although_a_founder_stays(update):
 
 def test_the_wait_for_a_replacement_delays_no_other_join(update):
     voters = {each.name: each.node for each in THREE.instances}
-    history = History.of_update(plan_of(grown(1), THREE))
+    history = VoterHistory.of_update(plan_of(grown(1), THREE))
     replacement = history.departure(DepartureKind.REPLACEMENT, ["etcd-1"], voters)
     registered, _ = update(THREE, scope(), further=[replacement])
     assert {"etcd-1-member", "etcd-2-member"} & registered == {"etcd-2-member"}
