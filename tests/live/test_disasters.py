@@ -81,16 +81,13 @@ def test_a_stale_leader_on_a_later_timeline_is_not_resumed(drill):
     drill.pair.eventually("a replica", lambda: drill.pair.is_replicating)
     drill.primary, drill.replica = drill.replica, drill.primary
     disasters.power_outage_with_a_stale_former_primary(drill)
-    restart = f"{FIND_CONFIGURATION}; patronictl restart main"
 
     def start(server, name):
+        restart = f"{FIND_CONFIGURATION}; patronictl restart main {name} --force"
         drill.pair.eventually(
-            f"a start of {name}",
-            lambda: (
-                not drill.scene.shell_on(server, f"{restart} {name} --force").status
-                and drill.pair.leader == name
-            ),
+            f"a start of {name}", lambda: "Success" in drill.scene.shell_on(server, restart).text
         )
+        drill.wait_for_primary(server)
 
     start(drill.primary, stale)
     # A leader deletes the later lines of `history`, so the keys no longer show its successor.
