@@ -89,6 +89,7 @@ def test_a_stale_leader_on_a_later_timeline_is_not_resumed(drill):
         )
         drill.wait_for_primary(server)
 
+    drill.rows.stop()  # No advice could save the commits of both primaries.
     start(drill.primary, stale)
     # A leader deletes the later lines of `history`, so the keys no longer show its successor.
     drill.pair.eventually("a cut history", lambda: last not in drill.pair.patronictl("history"))

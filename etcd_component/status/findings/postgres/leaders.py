@@ -116,8 +116,9 @@ def _advise_resume(scope: Scope, view: PostgresView) -> Remedy:
             Action.DECIDE,
             f"do not resume yet: {scope.leader} may be a stale primary, and a resume would discard"
             " the commits of its successor. Run `pg_controldata DATA_DIR` on every server; if one"
-            f" has a higher timeline in any line, stop PostgreSQL on {scope.leader}, and start it"
-            " there. Resume only if none has",
+            f" has a higher timeline in any line, stop PostgreSQL on {scope.leader}, keep a copy of"
+            " its data for its own latest commits, and start PostgreSQL on that other server."
+            " Resume only if none has",
         )
     if steps := cures.end_pause(servers):
         return Remedy("once the pause is no longer needed, {steps}", steps=steps)
