@@ -309,10 +309,7 @@ class Pair:
     @property
     def leader(self) -> str | None:
         """Name of the leader; None if there is none."""
-        primaries = [each for each in self.members() if each.role in ("primary", "master")]
-        # In a pause, a primary that was stopped by hand keeps its role beside its successor.
-        running = [each for each in primaries if each.state != "stopped"]
-        leaders = [each.name for each in running or primaries]
+        leaders = [member.name for member in self.members() if member.role in ("primary", "master")]
         assert len(leaders) <= 1, f"two lead: {leaders}"
         return leaders[0] if leaders else None
 

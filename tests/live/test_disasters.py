@@ -97,5 +97,8 @@ def test_a_stale_leader_on_a_later_timeline_is_not_resumed(drill):
 
     drill.run(drill.primary, STOP_POSTGRESQL)
     drill.wait_for_primary()
+    drill.run(drill.primary, "cp -a /var/lib/postgresql/pair /var/lib/postgresql/stale")
+    # Until it restarts, Patroni reports the stopped server as a primary, but `Pair` admits one.
+    drill.run(drill.primary, "systemctl restart patroni")
     start(drill.replica, last)
     drill.recover()
