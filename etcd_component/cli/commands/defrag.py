@@ -228,7 +228,8 @@ class _Sweep:
             self._try_to_disarm(voter)
             if not (survey := self._survey()).has_alarm:
                 found = self._patroni.assess(voter, survey.members)
-        if not (found.dangers or survey.has_alarm) and (wait := self._patroni.find_wait(found)):
+        may_wait = not (found.dangers or survey.has_alarm)
+        if may_wait and (wait := self._patroni.find_wait(found, self._agent)):
             terminal.show(Text("{text}. {advice}", text=wait.text, advice=wait.advice))
             time.sleep(wait.seconds)
             survey = self._survey()
@@ -322,12 +323,14 @@ class _Sweep:
 
     def _call(self, member: DesiredMember, *words: str, seconds: float = 0) -> CallAnswer:
         """Call the agent on a member's node with root's logins. Raises CallError."""
-        assert member.files is not None
-        login = self._stack.login(member.files.login)
-        agent = Agent(login, self._cluster.name, member.name, member.files.owner)
         logins = ({"name": "root", "password": each} for each in self._cluster.root_passwords)
         stdin = "".join(f"{json.dumps(each)}\n" for each in logins)
-        return agent.call(*words, stdin=stdin, seconds=seconds)
+        return self._agent(member).call(*words, stdin=stdin, seconds=seconds)
+
+    def _agent(self, member: DesiredMember) -> Agent:
+        assert member.files is not None
+        login = self._stack.login(member.files.login)
+        return Agent(login, self._cluster.name, member.name, member.files.owner)
 
     @staticmethod
     def _show(answer: CallAnswer) -> None:

@@ -4,7 +4,7 @@ It applies the rule of an update, with the plan's decisions. Unlike an update, i
 on the database servers.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from etcd_component.advice.codes import Coded
@@ -126,13 +126,13 @@ class PatroniCheck:
             departures.append(departure)
         return Assessment(dangers, [*map(_name, unseen)], keys.write_obstacle, departures, exposed)
 
-    def find_wait(self, found: Assessment) -> Wait | None:
+    def find_wait(
+        self, found: Assessment, agent_of: Callable[[DesiredMember], Agent]
+    ) -> Wait | None:
         """Ask the other voters' nodes how long Patroni needs to learn of one; None for no wait."""
         others = {name for each in found.departures for name in each.others}
         agents = {
-            each.name: Agent(
-                self._stack.login(each.files.login), self._cluster.name, each.name, each.files.owner
-            )
+            each.name: agent_of(each)
             for each in self._cluster.members
             if each.files and each.name in others
         }
