@@ -31,7 +31,7 @@ MOVED = replace(THREE.instances[0], node=node("10.10.10.99"))
 def update(monkeypatch):
     """Run an update. Return the resources at the end of its first wait, and the agent's calls."""
 
-    def run(model, *scopes, failed=(), size=1, further=()):
+    def run(model, *scopes, failed=(), size=1, beside_the_plan=()):
         reading, recording, registered = Future(), Recording(), []
         reading.set_result(ScopesReading(scopes))
         agent = Mock(side_effect=InspectionError("no answer"))
@@ -47,7 +47,7 @@ def update(monkeypatch):
         def program():
             current = known_members.run.current()
             current.state(ReviewedClusters)["etcd"] = ReviewResult(
-                patroni=PatroniBaseline(reading, [*plan.departures, *further], ask)
+                patroni=PatroniBaseline(reading, [*plan.departures, *beside_the_plan], ask)
             )
             current.failed.extend(failed)
 
@@ -81,7 +81,7 @@ def test_a_firewall_makes_a_restart_wait_although_a_founder_stays(update):
     reached = {each.name: each.node for each in model.instances[3:]}
     history = VoterHistory.of_update(plan_of(grown(3), model))
     restart = history.departure(DepartureKind.RESTART, ["etcd-1"], reached)
-    registered, _ = update(model, scope(), size=3, further=[restart])
+    registered, _ = update(model, scope(), size=3, beside_the_plan=[restart])
     assert {"etcd-4-member", "etcd-1-rollout"} & registered == {"etcd-4-member"}
 
 
@@ -89,7 +89,7 @@ def test_the_wait_for_a_replacement_delays_no_other_join(update):
     voters = {each.name: each.node for each in THREE.instances}
     history = VoterHistory.of_update(plan_of(grown(1), THREE))
     replacement = history.departure(DepartureKind.REPLACEMENT, ["etcd-1"], voters)
-    registered, _ = update(THREE, scope(), further=[replacement])
+    registered, _ = update(THREE, scope(), beside_the_plan=[replacement])
     assert {"etcd-1-member", "etcd-2-member"} & registered == {"etcd-2-member"}
 
 
