@@ -209,6 +209,10 @@ class ClientProgram:
     """The seconds since a running Patroni was started; None for any other program."""
     timeline: int = field(default=0, compare=False)
     """The highest timeline in the data directory of Patroni's PostgreSQL; 0 if unknown."""
+    has_postmaster: bool = field(default=False, compare=False)
+    """Whether a postmaster was seen to run on that data directory, with or without Patroni."""
+    is_standby: bool | None = field(default=None, compare=False)
+    """Whether that data directory makes PostgreSQL a standby; None if it cannot be read."""
 
     @property
     def member_key(self) -> str:
