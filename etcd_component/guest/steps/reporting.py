@@ -15,7 +15,8 @@ from pathlib import Path
 
 from etcd_component.etcd_api import errors
 from etcd_component.guest.files import file_edit, file_set, safe_files
-from etcd_component.guest.patroni import memory, patroni_defects, timelines
+from etcd_component.guest.patroni import memory, patroni_defects
+from etcd_component.guest.patroni.data_directory import DataDirectory
 from etcd_component.guest.programs import access, configuration, etcd_login, other_keys
 from etcd_component.guest.programs.access import ConnectionSettings
 from etcd_component.guest.programs.configuration import ProgramConfiguration
@@ -133,13 +134,16 @@ def _identify(
     )
     if not (found and found.is_patroni):
         return program
+    data = DataDirectory.of(found)
     return replace(
         program,
         name=found.name,
         scope=str(found.values.get("scope", "")),
         prefix=found.keys,
         variables=found.scope_variables,
-        timeline=timelines.find_highest(found),
+        timeline=data.find_timeline(),
+        has_postmaster=data.has_postmaster(),
+        is_standby=data.is_standby(),
     )
 
 
