@@ -25,7 +25,7 @@ POSTGRES = "postgres"
 UNDO = Manual(Action.UNDO_EDIT, "undo the edit")
 REMOVE_MEMBER = Manual(Action.OTHER, "remove the members that are down")
 ADD_SUCCESSOR = Manual(Action.OTHER, "add its successor")
-_INDEFINITE = {Action.LOOK.value, Action.DECIDE.value, Action.REFER.value}
+_INDEFINITE = {Action.LOOK.value, Action.DECIDE.value, Action.WAIT.value, Action.REFER.value}
 _INSTANCE = r"(etcd-\d+)\b(?:(?!etcd-\d).)*?"
 """The instance that is named last before a phrase."""
 _SETTING = r"(etcd_(?:version|quota|ca_\w+)): (\[.*?\]|\w+(?:\.\w+)*)"

@@ -200,6 +200,21 @@ def _patroni_member() -> Schema:
     return _object("A member of Patroni.", keys)
 
 
+def _database_server() -> Schema:
+    keys = {
+        "address": _value("string", "Its address in hosts, or else the one that it advertises."),
+        "name": _value("string", "Its name in Patroni."),
+        "answers": _value("boolean null", "Whether its machine answers; null if it is not listed."),
+        "patroni_runs": _value("boolean null", "Whether its Patroni runs."),
+        "role": _value("string", "The role in its key, or else that of its data directory."),
+        "state": _value("string", "The state in its key, or else whether PostgreSQL runs."),
+        "timeline": _value("integer null", "The latest timeline in its key or in its pg_wal."),
+        "position": _value("string", "The end of its WAL, such as 0/5000000."),
+        "led_last": _value("boolean", "Whether the keys show that it leads, or led last."),
+    }
+    return _object("A server that hosts lists, or that the keys mention.", keys)
+
+
 def _scope() -> Schema:
     keys = {
         "scope": _value("string", "Its name."),
@@ -219,6 +234,7 @@ def _scope() -> Schema:
             for name in ("ttl", "loop_wait", "retry_timeout")
         },
         "members": _list(_patroni_member(), "The members that have a key."),
+        "servers": _list(_database_server(), "Its servers; empty while the keys may be outdated."),
     }
     return _object("A scope of Patroni, or a Citus group.", keys)
 
@@ -235,8 +251,8 @@ def _postgres() -> Schema:
         "scopes": _list(_scope(), "The scopes, the most urgent first."),
         "findings": _findings("scope", "The scope that it is about, if any."),
         "fix": _steps(
-            "The steps of the closing Fix for PostgreSQL; empty while there is only to wait. If"
-            " there is no problem, they end a pause, which may be deliberate."
+            "The steps of the closing Fix for PostgreSQL. If there is no problem, they end a"
+            " pause, which may be deliberate."
         ),
         "alternative": _steps("The commands that are left if fix is impossible; may lose commits."),
     }

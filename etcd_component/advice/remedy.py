@@ -93,11 +93,13 @@ class Action(Enum):
     """What to do depends on something that only the reader knows."""
     LOOK = "look"
     """The cause is unknown, and the words say where to look."""
+    WAIT = "wait"
+    """The situation may end by itself, and the words say when to ask again."""
     REFER = "refer"
     """The reader is referred to another finding, which has the steps to take."""
 
 
-_INDEFINITE = (Action.DECIDE, Action.LOOK, Action.REFER)
+_INDEFINITE = (Action.DECIDE, Action.LOOK, Action.WAIT, Action.REFER)
 
 
 @dataclass(frozen=True)

@@ -7,11 +7,14 @@ preview and no update.
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from etcd_component.advice.remedy import NO_REMEDY
+from etcd_component.advice.remedy import NO_REMEDY, Action, Manual
 from etcd_component.shared.diagnosis.finding_type import Trait, Urgency
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 from etcd_component.status.findings.finders import FinderStage, find
-from etcd_component.status.findings.postgres import cures, leaders
+from etcd_component.status.findings.postgres import leaders
+from etcd_component.status.findings.postgres.pauses import PAUSED
+from etcd_component.status.findings.postgres.primaries import NO_STANDBY
+from etcd_component.status.findings.postgres.replicas import NOT_STREAMING
 from etcd_component.status.findings.postgres.servers import ScopeServers
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import (
@@ -48,17 +51,24 @@ def _choose_first(findings: Sequence[StatusFinding]) -> StatusFinding | None:
     """Return the finding whose steps are the Fix for PostgreSQL.
 
     That is the most urgent problem, unless the Fix for etcd solves it. A scope that only has to
-    wait does not delay the others. Without a problem, it is a pause that may end now.
+    wait does not delay the others. Otherwise it is the end of a pause, which may be all that keeps
+    the replicas from streaming.
     """
-    problems = [each for each in findings if not each.note]
-    waiting: set[str] = set()
+    problems = [each for each in findings if not each.note and not _is_due_to_pause(each)]
+    waiting: dict[str, StatusFinding] = {}
     for each in problems:
-        if each.remedy and not each.remedy.steps:
-            waiting.add(each.member)
+        if any(isinstance(s, Manual) and s.action is Action.WAIT for s in each.remedy.steps):
+            waiting.setdefault(each.member, each)
         elif each.member not in waiting:
             return each if each.own_steps else None
-    pauses = (each for each in findings if each.type is leaders.PAUSED and each.steps)
-    return None if problems else next(pauses, None)
+    suffering = {each.member for each in findings if _is_due_to_pause(each)}
+    pauses = (each for each in findings if each.type is PAUSED and each.own_steps)
+    ends = (each for each in pauses if each.steps or each.member in suffering)
+    return next(iter(waiting.values()), None) or next(ends, None)
+
+
+def _is_due_to_pause(finding: StatusFinding) -> bool:
+    return finding.type in {NOT_STREAMING, NO_STANDBY} and not finding.remedy
 
 
 def _rank(row: ScopeRow) -> tuple[bool, ...]:
@@ -78,27 +88,23 @@ def _build_row(scope: Scope, view: PostgresView) -> ScopeRow:
 
 
 def _add_scope_findings(row: ScopeRow, view: PostgresView) -> ScopeRow:
-    scope = row.scope
-    found = find(FinderStage.SCOPE, scope, view)
+    scope, servers = row.scope, ScopeServers(row.scope, view)
+    found = find(FinderStage.SCOPE, servers)
     outage = next((each for each in found if Trait.OUTAGE in each.type.traits), None)
     causes = [each for each in found if each.type.urgency is Urgency.CAUSE]
     is_explained = view.is_full or any(not each.note for each in causes)
     # An outage that another finding explains loses its remedy below. Make an exception if no client
     # may write the scope: the user must then choose between correcting the client's prefix and
     # deleting the keys, so both stay.
-    needs_prefix = leaders.is_cut_off(scope, view) and leaders.has_no_client(scope, view)
+    needs_prefix = leaders.is_cut_off(servers) and leaders.has_no_client(scope, view)
     if outage and is_explained and not needs_prefix:
         # If some user may still write the scope, it is cut off rather than retired, so do not
         # advise deleting its keys.
         is_used = scope.servers or view.access.writers(scope.prefix)
         retire = NO_REMEDY if is_used else outage.alternative
         found[found.index(outage)] = replace(outage, remedy=NO_REMEDY, alternative=retire)
-    # The keys of a blocked scope may lack the configuration, and so do not show the failsafe mode.
-    may_be_failsafe = scope.is_failsafe or scope.prefix in view.reading.blocked
-    is_kept = scope.has_pause and not cures.is_down_in_pause(ScopeServers(scope, view))
-    may_run = is_kept or (leaders.is_cut_off(scope, view) and may_be_failsafe)
-    has_primary = None if outage and may_run else not outage
-    return replace(row, findings=tuple(found), has_primary=has_primary)
+    has_primary = None if outage and leaders.may_have_primary(servers) else not outage
+    return replace(row, findings=tuple(found), has_primary=has_primary, servers=servers.all)
 
 
 def _unused_prefix_findings(view: PostgresView) -> Iterator[StatusFinding]:
@@ -107,4 +113,6 @@ def _unused_prefix_findings(view: PostgresView) -> Iterator[StatusFinding]:
     for prefix in sorted({*view.etcd.cluster.patroni_clients.values()}):
         is_used = any(each.prefix.startswith(prefix) for each in view.reading.scopes)
         if not (is_used or prefix.startswith(view.reading.skipped)):
-            yield from find(FinderStage.UNUSED_PREFIX, Scope(prefix, name=prefix), view)
+            yield from find(
+                FinderStage.UNUSED_PREFIX, ScopeServers(Scope(prefix, name=prefix), view)
+            )

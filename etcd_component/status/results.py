@@ -31,6 +31,7 @@ from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.status.collect.desired import DesiredCluster, DesiredMember
 from etcd_component.status.collect.members import ClusterStatus
 from etcd_component.status.collect.servers import ServerReports
+from etcd_component.status.database_server import DatabaseServer
 
 COPY_IS_KEPT = "a copy of its data is kept"
 
@@ -419,6 +420,8 @@ class ScopeRow:
     has_primary: bool | None = None
     """Whether it has a working leader; None if the keys cannot tell whether a primary runs."""
     findings: tuple[StatusFinding, ...] = ()
+    servers: tuple[DatabaseServer, ...] = ()
+    """The facts about its servers; empty while its keys may be outdated."""
 
 
 @dataclass(frozen=True, slots=True)

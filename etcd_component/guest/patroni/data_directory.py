@@ -16,7 +16,8 @@ _WAL_FILE = re.compile(r"(?P<timeline>[0-9A-F]{8})(\.history|[0-9A-F]{16})")
 _PID = re.compile(r"[0-9]{1,9}(?=\n)")
 """The start of a postmaster's `postmaster.pid`. A single-user backend writes a negative ID."""
 _PROGRAM = re.compile(r"postgres|postmaster")
-_VERSION_WITH_RECOVERY_CONF = re.compile(r"(9\.\d|10|11)\s*")
+_VERSION = re.compile(r"[0-9]{1,3}")
+FIRST_WITH_STANDBY_SIGNAL = 12
 
 
 class DataDirectory(NamedTuple):
@@ -57,8 +58,13 @@ class DataDirectory(NamedTuple):
         names = self._list(".")
         if names is None:
             return None
-        is_old = _VERSION_WITH_RECOVERY_CONF.fullmatch(self._read("PG_VERSION"))
+        is_old = 0 < self.find_version() < FIRST_WITH_STANDBY_SIGNAL
         return ("recovery.conf" if is_old else "standby.signal") in names
+
+    def find_version(self) -> int:
+        """Return the first number of the database's PostgreSQL version; 0 if it has no database."""
+        version = _VERSION.match(self._read("PG_VERSION"))
+        return int(version[0]) if version else 0
 
     def _list(self, folder: str) -> list[str] | None:
         with accounts.acting_as(self.account), contextlib.suppress(OSError):

@@ -16,7 +16,7 @@ from pathlib import Path
 from etcd_component.etcd_api import errors
 from etcd_component.guest.files import file_edit, file_set, safe_files
 from etcd_component.guest.patroni import memory, patroni_defects
-from etcd_component.guest.patroni.data_directory import DataDirectory
+from etcd_component.guest.patroni.data_directory import FIRST_WITH_STANDBY_SIGNAL, DataDirectory
 from etcd_component.guest.programs import access, configuration, etcd_login, other_keys
 from etcd_component.guest.programs.access import ConnectionSettings
 from etcd_component.guest.programs.configuration import ProgramConfiguration
@@ -135,6 +135,7 @@ def _identify(
     if not (found and found.is_patroni):
         return program
     data = DataDirectory.of(found)
+    version = data.find_version()
     return replace(
         program,
         name=found.name,
@@ -144,6 +145,8 @@ def _identify(
         timeline=data.find_timeline(),
         has_postmaster=data.has_postmaster(),
         is_standby=data.is_standby(),
+        data_directory=str(data.path) if version else "",
+        obeys_standby_signal=version >= FIRST_WITH_STANDBY_SIGNAL,
     )
 
 

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 _LONGEST_NAME = 253
 _WORDS = "[a-z][a-z_ ()0-9]{0,39}"
+_COUNTED_STANDBYS = re.compile(r"(?:(?:any|first)\s+)?([0-9]{1,3})\s*\((.*)\)", re.IGNORECASE)
 _HOST = re.compile(r"(?:\[([0-9a-fA-F:.]{2,45})\]|([\w.-]{1,253}))(?::\d+)?(?:/|$)", re.ASCII)
 
 
@@ -89,6 +90,10 @@ def _scope(
     roster = [*failsafe] if is_failsafe else []
     synchronous = f"{sync.get('leader') or ''},{sync.get('sync_standby') or ''}".split(",")
     mode, is_standby = config.get("synchronous_mode"), _has_source(config.get("standby_cluster"))
+    is_synchronous = (_is_on(mode) or str(mode).lower() == "quorum") and not is_standby
+    standbys_per_commit, commit_standbys = _commit_standbys(
+        {} if is_standby else config, is_synchronous=is_synchronous
+    )
     timeline, promoted = _last_promotion(keys.get("history", ""))
     return Scope(
         prefix,
@@ -106,7 +111,7 @@ def _scope(
         is_standby=is_standby,
         name=name,
         is_failsafe=is_failsafe,
-        is_synchronous=(_is_on(mode) or str(mode).lower() == "quorum") and not is_standby,
+        is_synchronous=is_synchronous,
         ttl=parse_positive(config.get("ttl"), Scope.ttl),
         loop_wait=parse_positive(config.get("loop_wait"), Scope.loop_wait),
         retry_timeout=parse_positive(config.get("retry_timeout"), Scope.retry_timeout),
@@ -114,9 +119,27 @@ def _scope(
         promoted=promoted,
         position=_integer(status.get("optime", keys.get("optime/leader")), 0),
         maximum_lag=_integer(config.get("maximum_lag_on_failover"), Scope.maximum_lag),
-        sync_leader=_text_if_matching(r"[\w.-]{1,253}", sync.get("leader")),
-        quorum=parse_positive(sync.get("quorum"), 0) if str(mode).lower() == "quorum" else 0,
+        standbys_per_commit=standbys_per_commit,
+        commit_standbys=commit_standbys,
     )
+
+
+def _commit_standbys(
+    config: Mapping[str, Any], *, is_synchronous: bool
+) -> tuple[int, tuple[str, ...]]:
+    """Return how many standbys a commit needs in any case, and their names unless any will do."""
+    section = config.get("postgresql")
+    parameters = section.get("parameters") if isinstance(section, dict) else None
+    parameters = parameters if isinstance(parameters, dict) else {}
+    if str(parameters.get("synchronous_commit")).lower() in {"local", "off", "false", "no", "0"}:
+        return 0, ()
+    if is_synchronous:  # Patroni then names the standbys, and drops those that are gone.
+        return int(_is_on(config.get("synchronous_mode_strict"))), ()
+    setting = str(parameters.get("synchronous_standby_names") or "").strip()
+    counted = _COUNTED_STANDBYS.fullmatch(setting)
+    names = [each.strip(' "') for each in (counted[2] if counted else setting).split(",")]
+    count = int(counted[1]) if counted else int(bool(setting))
+    return count, () if "*" in names else _slot_names(each[:_LONGEST_NAME] for each in names)
 
 
 def _last_promotion(history: str) -> tuple[int, str]:
@@ -141,7 +164,13 @@ def _integer(value: object, default: int) -> int:
 
 
 def _is_streaming(data: Mapping[str, Any]) -> bool | None:
-    """Return whether a member streams; None before Patroni 3.1, which may not publish that."""
+    """Return whether a member streams; None before Patroni 3.1, which may not publish that.
+
+    It is None too for a member with the tag `nostream`, which is meant to use the archive.
+    """
+    tags = data.get("tags")
+    if isinstance(tags, dict) and _is_on(tags.get("nostream")):
+        return None
     if "replication_state" in data:
         return bool(data["replication_state"] == "streaming")
     release = re.match(r"([0-9]{1,4})\.([0-9]{1,4})", str(data.get("version")))

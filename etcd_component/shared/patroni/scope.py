@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from etcd_component.shared.io.printable import printable
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping
+    from collections.abc import Collection
 
 V2, V3 = "v2", "v3"
 _LONGEST_PREFIX = 60
@@ -53,7 +53,7 @@ class Server:
     position: int = 0
     """The end of the WAL that it has written or received, in bytes; 0 if unknown."""
     is_streaming: bool | None = None
-    """Whether it streams WAL; None if its key cannot tell."""
+    """Whether it streams WAL; None if its key cannot tell, or its tags forbid that."""
     is_barred: bool = False
     """Whether its tags forbid a failover to it."""
 
@@ -111,10 +111,10 @@ class Scope:
     """The last position that a leader has published, in bytes; 0 if unknown."""
     maximum_lag: int = 1048576
     """The setting `maximum_lag_on_failover`, in bytes."""
-    sync_leader: str = ""
-    """The last leader according to the key `sync`, which needs no `quorum` to be promoted again."""
-    quorum: int = 0
-    """With quorum commit, how many others of `synchronous` a replica must reach to be promoted."""
+    standbys_per_commit: int = 0
+    """How many standbys each commit waits for, even if none is left."""
+    commit_standbys: tuple[str, ...] = ()
+    """The slot names of the standbys that may confirm a commit; empty if any may."""
 
     @property
     def known(self) -> set[str]:
@@ -136,16 +136,15 @@ class Scope:
         """The highest timeline that `history` or a member shows."""
         return max([self.timeline, *(each.timeline for each in self.servers)])
 
-    def may_have_stale_leader(self, on_disk: Mapping[str, int] | None = None) -> bool:
-        """Return whether a member may have succeeded the leader, and lose its commits at a resume.
+    def may_have_stale_leader(self) -> bool:
+        """Return whether, by the keys alone, a member may have succeeded the leader.
 
         A leader cuts `history` back to its own timeline, so the keys cannot show whether another
-        former primary came before it. Only `on_disk` can, which has the members' highest timelines.
+        former primary came before it.
         """
         timeline = self.leading.timeline if self.leading else 0
-        rivals = (e.name for e in self.servers if e.was_primary and e.name != self.leader)
-        earlier = {name for name, each in (on_disk or {}).items() if 0 < each < timeline}
-        return 0 < timeline < self.last_timeline or not earlier.issuperset(rivals)
+        has_rival = any(each.was_primary and each.name != self.leader for each in self.servers)
+        return has_rival or 0 < timeline < self.last_timeline
 
     @property
     def is_live(self) -> bool:

@@ -213,6 +213,10 @@ class ClientProgram:
     """Whether a postmaster was seen to run on that data directory, with or without Patroni."""
     is_standby: bool | None = field(default=None, compare=False)
     """Whether that data directory makes PostgreSQL a standby; None if it cannot be read."""
+    data_directory: str = field(default="", compare=False)
+    """The absolute path of that directory; empty unless it holds a database that can be read."""
+    obeys_standby_signal: bool = field(default=False, compare=False)
+    """Whether `standby.signal` makes that database a standby, as it does from PostgreSQL 12 on."""
 
     @property
     def member_key(self) -> str:

@@ -35,19 +35,20 @@ from etcd_component.status.findings.operations.unfinished import (
 )
 from etcd_component.status.findings.operations.unformed import bootstrap_findings, login_findings
 from etcd_component.status.findings.postgres.absent_members import absence_findings
-from etcd_component.status.findings.postgres.blocked_election import (
-    block_findings,
-    new_scope_findings,
-)
+from etcd_component.status.findings.postgres.blocked_election import block_findings
 from etcd_component.status.findings.postgres.compatibility import (
     learner_findings,
     release_findings,
     time_findings,
 )
 from etcd_component.status.findings.postgres.etcd_faults import alarm_findings, fault_findings
-from etcd_component.status.findings.postgres.leaders import leader_findings
+from etcd_component.status.findings.postgres.leaders import outage_findings
 from etcd_component.status.findings.postgres.missing_keys import reading_findings, unused_findings
+from etcd_component.status.findings.postgres.pauses import pause_findings
+from etcd_component.status.findings.postgres.primaries import primary_findings
 from etcd_component.status.findings.postgres.rejections import rejection_findings
+from etcd_component.status.findings.postgres.replicas import replica_findings
+from etcd_component.status.findings.postgres.starting_over import new_scope_findings
 from etcd_component.status.results import StatusFinding
 
 
@@ -73,8 +74,8 @@ class FinderStage(Enum):
     SPLIT_BRAIN = auto()
     """The last stage on etcd, so that no filter changes its advice."""
 
-    # The report on PostgreSQL. `status/postgres.py` passes the scope, if the stage has one, and
-    # then a `PostgresView`.
+    # The report on PostgreSQL. `status/postgres.py` passes a `PostgresView` to POSTGRES, the scope
+    # and that view to SCOPE_IN_FAULT, and the scope's `ScopeServers` to the others.
     POSTGRES = auto()
     """The stage that runs once, for findings that concern all scopes."""
     SCOPE = auto()
@@ -131,7 +132,10 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[StatusFinding]], ...]
     FinderStage.SCOPE: (
         rejection_findings,
         release_findings,
-        leader_findings,
+        primary_findings,
+        outage_findings,
+        replica_findings,
+        pause_findings,
         block_findings,
         new_scope_findings,
         time_findings,

@@ -6,12 +6,24 @@ from typing import Any
 
 from etcd_component.advice.remedy import NO_REMEDY
 from etcd_component.shared.patroni.scope import Scope, Server
+from etcd_component.status.database_server import DatabaseServer
 from etcd_component.status.output import table
 from etcd_component.status.output.layout import TextLayout
 from etcd_component.status.results import PostgresReport, ScopeRow, StatusFinding
 from etcd_component.text.words import some_of
 
 _COLUMNS = ("scope", "leader", "timeline", "Patroni", "paused", "failsafe", "members")
+_SERVER_COLUMNS = (
+    "server",
+    "member",
+    "answers",
+    "Patroni",
+    "role",
+    "state",
+    "timeline",
+    "position",
+    "led last",
+)
 _MAX_ROWS, _MAX_FINDINGS = 6, 4
 _MAX_CELL, _MIN_MEMBERS = 32, 12
 
@@ -45,7 +57,10 @@ def lines(report: PostgresReport, layout: TextLayout, *, all_scopes: bool) -> It
         yield ""
         yield from _table(rows, None if all_scopes else layout.width, is_stale=is_stale)
     if more := len(report.rows) - len(rows):
-        yield f"  and {more} more; --all-scopes lists all"
+        yield f"  and {more} more; --all-scopes lists all, with the servers of unhealthy ones"
+    unhealthy = [row for row in report.rows if not all(each.note for each in row.findings)]
+    if len(unhealthy) <= len(rows):
+        yield from _server_tables(unhealthy)
     alike: dict[object, list[StatusFinding]] = {}
     for number, finding in enumerate(report.findings):
         alike.setdefault(number if all_scopes else (finding.type, finding.note), []).append(finding)
@@ -93,6 +108,54 @@ def _member(server: Server, scope: Scope) -> str:
     return f"{server.name} ({state})" if state else server.name
 
 
+def _server_tables(rows: Sequence[ScopeRow]) -> Iterator[str]:
+    for row in rows:
+        if row.servers:
+            yield from ("", f"The servers of {row.scope.name}:")
+            yield from table.lines([_SERVER_COLUMNS, *map(_server_cells, row.servers)])
+
+
+def _server_cells(server: DatabaseServer) -> tuple[str, ...]:
+    facts = _server_json(server)
+    cells = (
+        server.address,
+        server.name,
+        {True: "yes", False: "no", None: "unlisted"}[server.answers],
+        {True: "runs", False: "stopped", None: ""}[facts["patroni_runs"]],
+        facts["role"],
+        facts["state"],
+        str(server.timeline or ""),
+        facts["position"],
+    )
+    shown = (table.shorten(each, _MAX_CELL) or "?" for each in cells)
+    return (*shown, "yes" if server.led_last else "")
+
+
+def _server_json(server: DatabaseServer) -> dict[str, Any]:
+    key, program = server.live_key, server.program
+    # Without a key, the data directory still shows PostgreSQL's role and whether it runs.
+    role = {True: "replica", False: "primary", None: ""}[server.is_standby]
+    state = ""
+    if program and program.data_directory:
+        state = "running" if program.has_postmaster else "stopped"
+    return {
+        "address": server.address,
+        "name": server.name,
+        "answers": server.answers,
+        "patroni_runs": program.is_running if program else True if key else None,
+        "role": key.role if key else role,
+        "state": key.state if key else state,
+        "timeline": server.timeline or None,
+        "position": _format_position(key.position) if key and key.position else "",
+        "led_last": server.led_last,
+    }
+
+
+def _format_position(position: int) -> str:
+    high, low = divmod(position, 2**32)
+    return f"{high:X}/{low:X}"
+
+
 def scope_json(row: ScopeRow) -> dict[str, Any]:
     """Return a scope with the keys that docs/schema/status.json describes."""
     scope = row.scope
@@ -121,4 +184,5 @@ def scope_json(row: ScopeRow) -> dict[str, Any]:
             }
             for each in scope.servers
         ],
+        "servers": [*map(_server_json, row.servers)],
     }

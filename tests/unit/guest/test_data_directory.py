@@ -163,3 +163,18 @@ def test_the_directory_is_read_as_patronis_user(public_server):
     assert (data.find_timeline(), data.is_standby()) == (3, True)
     path.chmod(0o700)
     assert (data.find_timeline(), data.is_standby()) == (0, None)
+
+
+@pytest.mark.parametrize(("version", "obeys"), [("12", True), ("11", False), ("9.6", False)])
+def test_advice_learns_where_a_database_is_and_what_makes_it_a_standby(
+    server, data, look, version, obeys
+):
+    server.write("data/PG_VERSION", f"{version}\n")
+    program = look(data)
+    assert (program.data_directory, program.obeys_standby_signal) == (str(data), obeys)
+
+
+def test_a_directory_without_a_database_is_not_named(data, look):
+    (data / "PG_VERSION").unlink()
+    program = look(data)
+    assert (program.data_directory, program.obeys_standby_signal) == ("", False)

@@ -8,8 +8,7 @@ from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity, Urgency
 from etcd_component.shared.patroni import compatibility, learners
-from etcd_component.shared.patroni.scope import Scope
-from etcd_component.status.findings.postgres.view import PostgresView
+from etcd_component.status.findings.postgres.servers import ScopeServers
 from etcd_component.status.results import Row, StatusFinding
 from etcd_component.text.words import some_of
 
@@ -37,8 +36,9 @@ SHORT_TIMES = FindingType(
 )
 
 
-def release_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
+def release_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
     """Report Patroni releases that are too old for etcd, or fail when etcd's leader stalls."""
+    scope, view = servers.scope, servers.view
     update = by_hand(
         Action.OTHER,
         f"on the servers of {scope.name}, install Patroni {FIXED_PATRONI}, and restart it in a"
@@ -69,11 +69,12 @@ def release_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding
         yield StatusFinding(FRAGILE, problem, update, scope.name, note=True)
 
 
-def learner_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
+def learner_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
     """Note each learner that Patroni may choose as its etcd endpoint.
 
     The note appears even if the scope's member keys have expired.
     """
+    scope, view = servers.scope, servers.view
     for row in view.etcd.rows:
         if learners.can_be_picked(row.observed):
             problem = f"Patroni can pick the learner {row.name}. {learners.CONSEQUENCE}"
@@ -88,8 +89,9 @@ def _advise_on_learner(row: Row) -> Remedy:
     return Remedy("run {up}, which hides it", up=UP)
 
 
-def time_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
+def time_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
     """Report a scope whose primary would be demoted while etcd elects a new leader."""
+    scope, view = servers.scope, servers.view
     times = compatibility.Times(scope.ttl, scope.loop_wait, scope.retry_timeout)
     seconds = compatibility.election_seconds(view.election_timeout)
     applies = scope.servers and view.etcd.voters > 1

@@ -1,33 +1,19 @@
-"""The way back to a primary for a scope without a leader.
+"""The way back to a primary for a scope without a working leader.
 
-Three rules hold for all advice here:
-
-- A server is named only on proof that no other has later commits. A failover without that proof is
-  an alternative, and never the remedy.
-- Missing servers come back first, and no replica is started where it could win before them.
-- A remedy without steps means that Patroni is about to act, so the reader waits.
-
-Source: `is_healthiest_node` and `_run_cycle` in `patroni/ha.py`.
+Patroni elects, and nothing here predicts the winner. A step that can make a server lead passes the
+gate. Without proof, the remedy is what brings the proof, and that step is only an alternative.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import NamedTuple
 
-from etcd_component.advice.database_servers import LOG
-from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Remedy, Step, by_hand
-from etcd_component.advice.text import join
-from etcd_component.shared.patroni.scope import Scope, Server
-from etcd_component.shared.values.sizes import format_size
-from etcd_component.status.findings.postgres.servers import Absence, ScopeServers
+from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, Step, by_hand
+from etcd_component.status.database_server import DatabaseServer
+from etcd_component.status.findings.postgres import steps
+from etcd_component.status.findings.postgres.gate import find_contradictions, find_proof
+from etcd_component.status.findings.postgres.servers import ScopeServers, describe_absence
 from etcd_component.text.words import some_of
 
-_COMPARE = (
-    "in a pause, a restart makes any former primary the leader, and a stale one discards later"
-    " commits. So run `pg_controldata DATA_DIR` on every server, also on missing ones: the last"
-    " primary has the highest timeline in any line, and then the highest checkpoint location."
-    " If that server is gone for good, the next in this order loses the fewest commits. Start"
-    " PostgreSQL only there, as in `etcd-cluster help reboot/shut-down-the-whole-cluster`"
-)
 _STARTING = {"starting", "restarting"}
 
 
@@ -36,313 +22,254 @@ class Cure(NamedTuple):
 
     remedy: Remedy
     cause: str = ""
-    """Why Patroni does not cure it by itself."""
+    """Why that is the next step."""
     alternative: Remedy = NO_REMEDY
+    """What is left if the remedy is impossible. It has no proof."""
 
 
-def last_primary(servers: ScopeServers) -> str:
-    """Return the name of the last primary; empty unless the keys prove it."""
+def find_cure(servers: ScopeServers) -> Cure | None:
+    """Return the next step towards a primary; None if only Patroni's log can tell it."""
     scope = servers.scope
-    # A restore may have left an outdated `history`, and without `config` no leader has written one.
-    if scope.prefix in servers.view.reading.blocked or scope.is_paused is None or scope.is_standby:
-        return ""
-    if any(each.timeline > scope.timeline for each in scope.servers):
-        return ""
-    former = [each.name for each in scope.servers if each.was_primary]
-    # A server that is up but not listed yet may turn out to be a former primary too.
-    is_alone = len(former) == 1 and all(each.may_be_gone for each in servers.absent)
-    return former[0] if scope.timeline == 1 and is_alone else scope.promoted
-
-
-def is_down_in_pause(servers: ScopeServers) -> bool:
-    """Return whether the members show that no primary runs, although the pause would keep one."""
-    members = servers.members
-    if not members or any(each.is_primary and each.is_running for each in members):
-        return False
-    last = last_primary(servers)
-    if servers.are_complete or any(each.name == last and each.was_primary for each in members):
-        return True
-    return not (last or servers.absent) and any(each.was_primary for each in members)
-
-
-def describe_position(member: Server) -> str:
-    """Return a clause with a member's timeline and exact position, or else with its state."""
-    if not (member.is_running and member.position):
-        return f"{member.name} is {member.state or 'in an unknown state'}"
-    high, low = divmod(member.position, 2**32)
-    return f"{member.name} is on timeline {member.timeline or 'unknown'} at {high:X}/{low:X}"
-
-
-def takeover_obstacle(member: Server, scope: Scope) -> str:
-    """Return why Patroni would not promote a running replica; empty if it would."""
-    if member.is_barred:
-        return f"{member.name} has the tag `nofailover`"
-    if member.position and (lag := scope.position - member.position) > scope.maximum_lag:
-        return f"{member.name} lags by {format_size(lag)}, beyond `maximum_lag_on_failover`"
-    if not scope.is_in_sync(member):
-        return f"{member.name} is no synchronous standby"
-    others = (each for each in scope.servers if each is not member and each.is_running)
-    votes = sum(map(scope.is_in_sync, others))
-    if scope.is_synchronous and votes < scope.quorum and member.name != scope.sync_leader:
-        return f"{member.name} reaches too few standbys for the quorum commit"
-    return ""
-
-
-def cure_silence(servers: ScopeServers) -> Cure | None:
-    """Return how to start a scope whose members are all silent; None if `hosts` shows no way."""
-    scope = servers.scope
-    if scope.has_pause or scope.prefix in servers.view.reading.blocked:
-        return _bring_back(servers.absent)  # No replica promotes itself, so any order is safe.
-    return _bring_back_primary_first(servers)
-
-
-def cure_no_leader(servers: ScopeServers) -> Cure | None:
-    """Return the cure for a scope with members and no leader; None if the cause is unknown."""
-    scope = servers.scope
-    if cure := _await_primary(servers):
+    if cure := _await_running_primary(servers):
         return cure
-    if scope.has_pause:
-        return _cure_standby(servers) if scope.is_standby else _cure_pause(servers)
-    return _cure_election(servers)
+    if servers.is_blocked:
+        return _compare_servers(servers)
+    if not scope.has_pause:
+        return _recover_last_primary(servers) or _recover_unknown_primary(servers)
+    if scope.is_standby:
+        return _resume_standby_cluster(servers)
+    return _restart_last_primary(servers) or _compare_servers(servers)
 
 
-def _cure_election(servers: ScopeServers) -> Cure | None:
-    """Return the cure for a scope in which Patroni is free to elect, and has not."""
-    scope, members = servers.scope, servers.members
-    running = [each for each in members if each.is_running]
-    obstacles = [takeover_obstacle(each, scope) for each in running]
-    if not all(obstacles):
-        return _wait("Patroni is about to elect one")
-    last = last_primary(servers)
-    coming = [each for each in members if _is_coming(each)]
-    if any(each.name == last and each.was_primary for each in coming):
-        return _wait(f"Patroni has yet to start PostgreSQL on the last primary {last}")
-    cure = _bring_back_primary_first(servers)
-    if not running:
-        return cure
-    cause = f"no replica can take over: {some_of(obstacles)}"
-    if cure:
-        alternative = cure.alternative or _lossy_failover(servers)
-        return Cure(cure.remedy, f"{cause}; {cure.cause}", alternative)
-    if coming:
-        return _wait(f"{cause}; Patroni has yet to start PostgreSQL on another member")
-    if failing := [each.name for each in members if each.fails_to_start]:
-        return Cure(_find_out_why(failing), cause, _lossy_failover(servers))
-    words = f"bring back {last or 'the last primary'} with its data, and start Patroni there"
-    return Cure(by_hand(Action.DECIDE, words), cause, _lossy_failover(servers))
+def advise_on_stale_primary(servers: ScopeServers, stale: DatabaseServer) -> Remedy:
+    """Return the advice for a running primary that is contradicted.
 
-
-def cure_block(servers: ScopeServers) -> Cure | None:
-    """Return how to end a blocked election; None if the reader has to find the servers."""
-    scope, members = servers.scope, servers.members
-    if cure := _await_primary(servers):
-        return cure
-    if cure := _bring_back(servers.absent):
-        return cure._replace(alternative=_lossy_failover(servers))
-    if scope.has_pause and any(each.has_data and not each.is_running for each in members):
-        return _start_replicas(servers) or Cure(by_hand(Action.DECIDE, _COMPARE))
-    if not servers.are_inspected:
-        return None
-    if not servers.view.has_served_for(scope.ttl):
-        return _wait(f"for {scope.ttl} s after a restore, the keys may show outdated positions")
-    lacking = [each.reason for each in servers.absent]
-    lacking += [f"{each.name} has no known position" for each in members if not _is_placed(each)]
-    lacking += [f"`hosts` lacks {each.name}" for each in members if not servers.is_confirmed(each)]
-    if not lacking and (command := _failover(servers)):
-        return Cure(_take([command]))
-    cause = some_of(lacking) or "the member that is furthest ahead has the tag `nofailover`"
-    words = f"see to it that every server with data can be promoted; read {LOG}"
-    return Cure(by_hand(Action.LOOK, words), cause, _lossy_failover(servers))
-
-
-def end_pause(servers: ScopeServers) -> Remedy | None:
-    """Return the next steps to end the pause of a scope with a working leader, if it may end now.
-
-    After a power outage or a quick reboot, the leader's key outlives its PostgreSQL. A resume would
-    then promote a replica, so the leader must have renewed its key since.
+    It is the reader's decision, because one of two timelines loses its commits.
     """
-    scope, view = servers.scope, servers.view
-    if not scope.leading or not servers.is_confirmed(scope.leading) or scope.is_paused is None:
-        return None
-    if view.etcd.exit or not view.has_served_for(scope.ttl):
-        return None
-    if servers.may_have_leftover_key(scope.leading):
-        return None
-    # Start a stopped Patroni before the resume, because its PostgreSQL may be a second primary.
-    starts = [each.step for each in servers.absent if isinstance(each.step, Command)]
-    resume = servers.patronictl(scope.leader, "resume", "--wait")
-    return _take(starts or [resume]) if resume else None
+    first = "do not resume yet" if servers.scope.has_pause else "pause the scope"
+    return by_hand(
+        Action.DECIDE,
+        f"{first}: {stale.label} may be a stale primary, and Patroni would discard the commits of"
+        f" its successor. To keep those, stop PostgreSQL on {stale.label}, keep a copy of its data"
+        " for its own latest commits, and ask again",
+    )
 
 
-def _await_primary(servers: ScopeServers) -> Cure | None:
-    # A replica may need WAL from the primary to finish its start, and a pause starts no primary.
-    last = last_primary(servers) if servers.scope.has_pause else ""
-    is_last_down = any(each.name == last and each.was_primary for each in servers.members)
-    for each in servers.members:
-        if each.is_primary and each.is_running:
-            return _wait(f"{each.name} runs as the primary, and is about to take the lock")
-        if each.state in _STARTING and (each.was_primary or not (servers.absent or is_last_down)):
-            return _wait(f"PostgreSQL is starting on {each.name}")
+def _await_running_primary(servers: ScopeServers) -> Cure | None:
+    """Handle a PostgreSQL that runs as a primary, whose Patroni would take the lock."""
+    for each in servers.all:
+        is_starting = each.is_standby is False and _state(each) in _STARTING
+        if not (each.runs_as_primary or is_starting):
+            continue
+        if contradictions := find_contradictions(servers, each):
+            return Cure(advise_on_stale_primary(servers, each), some_of(contradictions))
+        if not each.is_absent:
+            return _wait(servers, f"{each.label} runs or starts as a primary")
     return None
 
 
-def _cure_pause(servers: ScopeServers) -> Cure:
-    cause = "a paused Patroni neither starts nor promotes PostgreSQL"
-    last = last_primary(servers)
-    member = next((each for each in servers.members if each.name == last), None)
-    if member and member.was_primary and servers.is_confirmed(member):
-        cause += f", and {last} was the last primary"
-        if member.state != "stopped":
-            return Cure(_find_out_why([last]), cause)
-        if restart := servers.patronictl(last, "restart", last, "--force"):
-            return Cure(_take([restart]), cause)
-    if cure := _bring_back(servers.absent):
-        compare = by_hand(Action.DECIDE, f"if that is impossible: {_COMPARE}")
-        return Cure(cure.remedy, f"{cause}; {cure.cause}", compare)
-    if servers.absent:
-        cause += f"; {some_of(each.reason for each in servers.absent)}"
-    elif last and not member:
-        cause += f", and its last primary {last} is missing"
-    elif cure := _start_replicas(servers) or _resume_replicas(servers):
-        return cure._replace(cause="; ".join(filter(None, (cause, cure.cause))))
-    return Cure(by_hand(Action.DECIDE, _COMPARE), cause)
-
-
-def _start_replicas(servers: ScopeServers) -> Cure | None:
-    """Start PostgreSQL if all servers are replicas, none of which takes the lock in a pause."""
-    members = [each for each in servers.members if each.has_data]
-    if not servers.are_complete or any(each.role != "replica" for each in members):
+def _recover_last_primary(servers: ScopeServers) -> Cure | None:
+    """Outside a pause, attend to the last primary alone, so that no replica wins before it."""
+    name, last = servers.last_name, servers.last
+    if not name or (last and find_contradictions(servers, last)):
         return None
-    stopped = (each.name for each in members if each.state == "stopped")
-    starts = [servers.patronictl(each, "restart", each, "--force") for each in stopped]
-    return Cure(_take(starts)) if starts and all(starts) else None
+    cause = "" if servers.scope.leader else f"{name} led last"
+    candidates = [last] if last else [each for each in servers.absent if not each.name]
+    if cure := _boot(servers, candidates):
+        return cure._replace(cause=", and ".join(filter(None, (cause, cure.cause))))
+    if last and last.is_stopped:
+        order = f"{name} has the latest commits, so start no other server until it leads"
+        return _pass_gate(servers, last, steps.start_patroni(last), order)
+    if last and last.live_key:
+        return _await_postgresql(servers, [last], cause) or _ask_again(servers)
+    if servers.scope.leader or not servers.present or (last and last.program):
+        return Cure(NO_REMEDY, cause)  # Patroni may run there, and be cut off from etcd.
+    words = f"bring back {name} with its data, and start Patroni there"
+    return Cure(by_hand(Action.DECIDE, words), cause, _go_on_without_proof(servers))
 
 
-def _resume_replicas(servers: ScopeServers) -> Cure | None:
-    """Let Patroni elect if it can compare all servers."""
-    members = [each for each in servers.members if each.has_data]
-    can_elect = servers.are_complete and all(each.is_running for each in members)
-    if not (can_elect and servers.scope.is_paused):
+def _recover_unknown_primary(servers: ScopeServers) -> Cure | None:
+    """Outside a pause, bring all servers back so that none wins by an earlier start."""
+    present = [each for each in servers.present if each.has_data]
+    # A replica may need WAL from the primary to finish its start, so that delays nothing.
+    failing = [each for each in present if _state(each) not in _STARTING]
+    if cure := _await_postgresql(servers, failing) or _boot(servers, servers.absent):
+        return cure
+    stopped = [each for each in servers.absent if each.is_stopped]
+    cause = some_of(map(describe_absence, stopped))
+    if len(stopped) == 1 and find_proof(servers, stopped[0]).holds:
+        return _pass_gate(servers, stopped[0], steps.start_patroni(stopped[0]), cause)
+    if start := _pause_and_start(servers):
+        cause += "; a pause keeps a lagging replica from winning by an earlier start"
+        return Cure(steps.take(start), cause)
+    return _await_postgresql(servers, present) or (_ask_again(servers) if present else None)
+
+
+def _restart_last_primary(servers: ScopeServers) -> Cure | None:
+    """In a pause, start the last primary as it is, which makes it the leader."""
+    last = servers.last
+    if not last or last.is_absent or last.is_standby is not False:
         return None
-    # By default, Patroni compares only positions, so a replica of an earlier timeline could win.
-    winner = max(members, key=lambda each: (each.position, -each.timeline), default=None)
-    latest = max((each.timeline for each in members), default=0)
-    if winner and 0 < winner.timeline < latest:
-        words = "choose the timeline to keep, and save the commits of the other before a failover"
-        cause = f"its members have diverged: {some_of(map(describe_position, members))}"
-        return Cure(by_hand(Action.DECIDE, words), cause, _lossy_failover(servers))
-    return _resume(servers)
+    cause = f"a paused Patroni starts no PostgreSQL, and {last.name} led last"
+    if _state(last) == "stopped":
+        return _pass_gate(servers, last, steps.restart(servers, last), cause)
+    return None if find_proof(servers, last).doubts else _await_postgresql(servers, [last], cause)
 
 
-def _cure_standby(servers: ScopeServers) -> Cure:
-    """Resume without a leader: in a pause, only a former leader with Patroni 5 takes the lock."""
-    cause = "a paused standby cluster may elect none"
-    if cure := _bring_back(servers.absent):
-        without = _resume(servers) if all(each.may_be_gone for each in servers.absent) else None
-        alternative = without.remedy if without and without.remedy.steps else NO_REMEDY
+def _compare_servers(servers: ScopeServers) -> Cure | None:
+    """In a pause or under a block, get all positions, and then name the server that is ahead.
+
+    No standby promotes itself there, so the servers may come back in any order.
+    """
+    if cure := _bring_back(servers):
+        return cure._replace(alternative=_go_on_without_proof(servers))
+    if starts := _start_standbys(servers):
+        return Cure(steps.take(starts), "only a running standby shows its position")
+    present = [each for each in servers.present if each.has_data]
+    # A paused Patroni has not even tried to start a stopped PostgreSQL.
+    tried = [each for each in present if _state(each) != "stopped" or not servers.scope.has_pause]
+    if cure := _await_postgresql(servers, tried):
+        return cure
+    best = _furthest_ahead(present)
+    if best and (cure := _pass_gate(servers, best, steps.failover(servers, best))):
+        return cure
+    # Under a block alone all members run, so `patronictl list` is enough for the reader's choice.
+    needs_help = servers.has_hosts or servers.scope.has_pause
+    return _leave_choice(servers, best) if present and needs_help else None
+
+
+def _leave_choice(servers: ScopeServers, best: DatabaseServer | None) -> Cure:
+    """Say what keeps the status from naming a leader, when no step can change that."""
+    if best:
+        doubts = find_proof(servers, best).doubts or [f"{best.name} has the tag `nofailover`"]
+    else:
+        doubts = [*map(describe_absence, servers.absent)] or ["no server shows its position"]
+    words = "choose the leader as in `etcd-cluster help reboot/choose-the-leader-yourself`"
+    if not all(each.timeline for each in servers.with_data) or not servers.has_hosts:
+        words = f"{steps.LIST_TIMELINES}. Then {words}"
+    return Cure(by_hand(Action.DECIDE, words), some_of(doubts), _go_on_without_proof(servers))
+
+
+def _resume_standby_cluster(servers: ScopeServers) -> Cure:
+    """Resume without a leader: in a pause, only a former leader with Patroni 5 takes the lock.
+
+    All its servers get their commits from another cluster, so whichever wins loses none.
+    """
+    scope, cause = servers.scope, "a paused standby cluster may elect none"
+    resume = next(filter(None, (steps.resume(servers, each) for each in servers.present)), None)
+    has_served = servers.view.has_served_for(scope.ttl)
+    if cure := _bring_back(servers):
+        may_go_on = has_served and all(each.may_be_gone for each in servers.absent)
+        alternative = steps.take([resume]) if may_go_on and resume else NO_REMEDY
         return Cure(cure.remedy, f"{cause}; {cure.cause}", alternative)
-    is_known = servers.are_inspected or servers.scope.roster
-    if is_known and not servers.absent and (cure := _resume(servers)):
-        return cure._replace(cause=cause)
-    resume = servers.view.advise_patronictl(servers.scope, "patronictl resume")
+    if resume and (servers.has_hosts or scope.roster) and not servers.absent:
+        return Cure(steps.take([resume]), cause) if has_served else _wait(servers, cause)
+    words = servers.view.advise_patronictl(scope, "patronictl resume")
     return Cure(
-        by_hand(Action.DECIDE, f"once `patronictl list` shows every member, {resume}"), cause
+        by_hand(Action.DECIDE, f"once `patronictl list` shows every member, {words}"), cause
     )
 
 
-def _resume(servers: ScopeServers) -> Cure | None:
-    if not servers.view.has_served_for(servers.scope.ttl):
-        return _wait("")
-    commands = (servers.patronictl(each.name, "resume", "--wait") for each in servers.members)
-    return next((Cure(_take([each])) for each in commands if each), None)
-
-
-def _find_out_why(names: Sequence[str]) -> Remedy:
-    words = f"find out why PostgreSQL does not start on {some_of(names)}; read {LOG}"
-    return by_hand(Action.LOOK, words)
-
-
-def _is_coming(member: Server) -> bool:
-    return member.has_data and not (member.is_running or member.fails_to_start)
-
-
-def _is_placed(member: Server) -> bool:
-    return member.is_running and bool(member.timeline and member.position)
-
-
-def _failover(servers: ScopeServers, *, may_pass_over: bool = False) -> Command | None:
-    """Return the failover to the member that is furthest ahead, unless Patroni would refuse it."""
-    placed = [each for each in servers.members if _is_placed(each) and servers.is_confirmed(each)]
-    if may_pass_over:
-        placed = [each for each in placed if not each.is_barred]
-    elif len(placed) < len(servers.members):
+def _pass_gate(
+    servers: ScopeServers, chosen: DatabaseServer, step: Step | None, cause: str = ""
+) -> Cure | None:
+    """Return a step that can make `chosen` lead, or the wait for its proof; None without proof."""
+    proof = find_proof(servers, chosen)
+    if proof.doubts or not step:
         return None
-    best = max(placed, key=lambda e: (e.timeline, e.position, not e.is_barred), default=None)
-    if best is None or best.is_barred:
-        return None
-    return servers.patronictl(best.name, "failover", "--candidate", best.name, "--force")
+    if proof.is_early:
+        return _wait(servers, "etcd or Patroni has just started, so the keys may be outdated")
+    return Cure(steps.take([step]), cause)
 
 
-def _lossy_failover(servers: ScopeServers) -> Remedy:
-    """Return the failover that gives up the missing servers, unless one of them is within reach."""
-    able = (each for each in servers.members if each.has_data and not each.fails_to_start)
-    is_pending = not all(map(_is_placed, able))
-    if is_pending or not all(each.may_be_gone for each in servers.absent):
+def _go_on_without_proof(servers: ScopeServers) -> Remedy:
+    """Return the commands that give up the missing servers; none while one of them answers."""
+    if servers.scope.has_pause or servers.is_blocked:
+        is_near = not all(each.may_be_gone for each in servers.absent)
+        commands = [] if is_near else _start_standbys(servers) or _fail_over(servers)
+    else:
+        commands = _pause_and_start(servers) or _fail_over(servers)
+    if not commands:
         return NO_REMEDY
-    command = _failover(servers, may_pass_over=True)
-    if not (command and servers.view.has_served_for(servers.scope.ttl)):
-        return NO_REMEDY
-    words = "if that is impossible, a failover is left, which may lose commits"
-    return Remedy(words, failover=command)
+    return Remedy(
+        "if that is impossible, and at the risk of commits, {go}", go=steps.take(commands)
+    )
 
 
-def _bring_back_primary_first(servers: ScopeServers) -> Cure | None:
-    """Bring servers back so that no replica wins the election by an earlier start."""
-    absent, last = servers.absent, last_primary(servers)
-    if own := [each for each in absent if last and each.name == last]:
-        cure = _bring_back(own)
-        if cure and absent != own:
-            return cure._replace(cause=f"{cure.cause}; start the others only once {last} leads")
-        return cure
-    starts = [each.step for each in absent if isinstance(each.step, Command)]
+def _fail_over(servers: ScopeServers) -> list[Step]:
+    """Return the failover that loses the least, once no further server is about to show up."""
+    keys = [(each, each.live_key) for each in servers.present if each.has_data]
+    is_pending = any(not (each.place or key.fails_to_start) for each, key in keys if key)
+    is_near = not all(each.may_be_gone for each in servers.absent)
+    if is_pending or is_near or not servers.view.has_served_for(servers.scope.ttl):
+        return []
+    best = _furthest_ahead([each for each, key in keys if key and not key.is_barred])
+    command = steps.failover(servers, best) if best else None
+    return [command] if command else []
+
+
+def _furthest_ahead(candidates: Sequence[DatabaseServer]) -> DatabaseServer | None:
+    ranks = {
+        each: (each.place, not each.live_key.is_barred, each.led_last)
+        for each in candidates
+        if each.place and each.live_key
+    }
+    return max(ranks, key=lambda each: ranks[each], default=None)
+
+
+def _pause_and_start(servers: ScopeServers) -> list[Step]:
+    """Return the steps that start the stopped Patronis, of which none can then win an election."""
     # A Patroni without a key may be cut off from etcd, and still run the primary.
-    is_doubtful = any(not each.step for each in absent)
-    if cure := _bring_back([each for each in absent if each.may_be_gone]):
-        if is_doubtful or not starts:
-            return cure
-        others = Remedy("if that is impossible, {start}", start=_take(starts))
-        return cure._replace(alternative=others)
-    if is_doubtful or (last and last not in servers.patronis) or not (cure := _bring_back(absent)):
-        return None
-    if len(starts) == 1:
-        return cure
-    # In a pause, the members' keys show the last primary before any server can win. `patronictl
-    # pause` would need a running member.
-    edit = "--force", "--quiet", "-s", "pause=true"
-    pause = servers.patronictl(min(servers.patronis), "edit-config", *edit)
-    if not pause or servers.scope.is_paused is None:
-        return None
-    cause = f"{cure.cause}; a pause keeps a lagging replica from winning by an earlier start"
-    return Cure(_take([pause, *starts]), cause)
+    if any(each.program and not each.is_stopped for each in servers.absent):
+        return []
+    stopped = [each for each in servers.absent if steps.start_patroni(each)]
+    pause = steps.pause(servers, stopped[0]) if stopped else None
+    return [pause, *filter(None, map(steps.start_patroni, stopped))] if pause else []
 
 
-def _bring_back(absent: Sequence[Absence]) -> Cure | None:
-    if not any(each.step for each in absent):
-        return None
-    return Cure(_take(each.step for each in absent), some_of(each.reason for each in absent))
+def _start_standbys(servers: ScopeServers) -> list[Step]:
+    """Return the commands that start each stopped PostgreSQL of a paused scope as a standby."""
+    stopped = (e for e in servers.present if e.has_data and _state(e) == "stopped")
+    commands = (steps.start_as_standby(servers, each) for each in stopped)
+    return [*filter(None, commands)] if servers.scope.has_pause else []
 
 
-def _take(steps: Iterable[Step | None]) -> Remedy:
-    words = (
-        Remedy("on {at}, run {step}", at=each.server, step=each)
-        if isinstance(each, Command)
-        else Remedy("{step}", step=each)
-        for each in steps
-        if each
+def _bring_back(servers: ScopeServers) -> Cure | None:
+    found = steps.bring_back(servers.absent)
+    return (
+        Cure(steps.take(found), some_of(map(describe_absence, servers.absent))) if found else None
     )
-    return Remedy("{steps}", steps=join("; ", words))
 
 
-def _wait(cause: str) -> Cure:
-    words = "wait a moment, and ask again; if this stays, read {log}"
-    return Cure(Remedy(words, log=LOG), cause)
+def _boot(servers: ScopeServers, candidates: Sequence[DatabaseServer]) -> Cure | None:
+    silent = [each for each in candidates if steps.boot(each)]
+    if not silent:
+        return None
+    cause = some_of(map(describe_absence, silent))
+    return Cure(steps.take(map(steps.boot, silent)), cause, _go_on_without_proof(servers))
+
+
+def _await_postgresql(
+    servers: ScopeServers, candidates: Sequence[DatabaseServer], cause: str = ""
+) -> Cure | None:
+    """Return the cure for the first of these members whose PostgreSQL does not run."""
+    down = [each for each in candidates if each.live_key and not each.live_key.is_running]
+    if failing := [each for each in down if _state(each) not in _STARTING]:
+        remedy = steps.take(map(steps.find_out_why, failing))
+        return Cure(remedy, cause, _go_on_without_proof(servers))
+    starting = some_of(each.label for each in down)
+    return _wait(servers, f"PostgreSQL is starting on {starting}") if down else None
+
+
+def _ask_again(servers: ScopeServers) -> Cure:
+    """Return the cure for members that run, where Patroni is free to elect and has not."""
+    cause = some_of(map(describe_absence, servers.absent))
+    return _wait(servers, cause)._replace(alternative=_go_on_without_proof(servers))
+
+
+def _wait(servers: ScopeServers, cause: str) -> Cure:
+    return Cure(steps.take([steps.wait(servers.scope.ttl)]), cause)
+
+
+def _state(server: DatabaseServer) -> str:
+    return server.live_key.state if server.live_key else ""

@@ -10,17 +10,19 @@ from etcd_component.etcd_api.versions import lists_members_without_login
 from etcd_component.shared.diagnosis.finding_type import (
     FindingType,
     Section,
-    Severity,
     Trait,
     Urgency,
 )
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope
+from etcd_component.status.database_server import DatabaseServer
 from etcd_component.status.findings.postgres import cures
+from etcd_component.status.findings.postgres.gate import find_proof
 from etcd_component.status.findings.postgres.servers import ScopeServers
+from etcd_component.status.findings.postgres.starting_over import advise_on_starting_over
 from etcd_component.status.findings.postgres.view import PostgresView, is_plain
 from etcd_component.status.results import StatusFinding
-from etcd_component.text.words import join_words, some_of
+from etcd_component.text.words import some_of
 
 SILENT = FindingType(
     "scope-silent",
@@ -57,93 +59,46 @@ LEADER_DOWN = FindingType(
     traits=Trait.OUTAGE,
     urgency=Urgency.OUTAGE,
 )
-TWO_PRIMARIES = FindingType(
-    "scope-two-primaries",
-    Section.POSTGRES,
-    "Several members report that they run as the primary.",
-    urgency=Urgency.SPLIT_BRAIN,
-)
-PAUSED = FindingType(
-    "scope-paused",
-    Section.POSTGRES,
-    "Patroni does no failover.",
-    severity=Severity.NOTE,
-)
-NO_FAILOVER = FindingType(
-    "scope-no-failover",
-    Section.POSTGRES,
-    "By their last reports, no replica streams and could take over from the primary.",
-    severity=Severity.NOTE,
-)
 
 CUT_OFF = frozenset({SILENT, NO_MEMBERS, LEADER_SILENT})
 """The findings that mean that Patroni does not reach etcd, so its keys may be outdated."""
 
 
-def leader_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
-    """Report why a scope has no working primary, or more than one, and note a pause."""
-    primaries = [
-        each.name
-        for each in scope.servers
-        if each.is_primary and each.is_running and not scope.is_silent(each)
-    ]
-    if primaries[1:]:
-        choose = f"choose the primary of {scope.name}, and stop PostgreSQL on the other at once"
-        problem = f"{join_words(primaries)} each run as the primary"
-        known = [each for each in scope.servers if each.name in primaries and each.position]
-        problem += f" ({join_words(map(cures.describe_position, known))})" if known else ""
-        remedy = by_hand(Action.DECIDE, choose)
-        yield StatusFinding(TWO_PRIMARIES, problem, remedy, scope.name, is_critical=True)
-    if outage := _find_outage(scope, view):
-        yield _report_outage(*outage, scope, view)
-    has_leader = bool(scope.leader) and not outage
-    if scope.has_pause:
-        problem = "it is paused, so Patroni neither demotes nor promotes a server"
-        # Without a leader, the finding on the outage says how to go on.
-        remedy = _advise_resume(scope, view) if has_leader else NO_REMEDY
-        yield StatusFinding(PAUSED, problem, remedy, scope.name, note=True)
-    elif has_leader and (obstacles := _failover_obstacles(scope)):
-        problem = f"no replica could take over without a loss: {some_of(obstacles)}"
-        look = by_hand(Action.LOOK, "if this note stays, read the logs of PostgreSQL there")
-        yield StatusFinding(NO_FAILOVER, problem, look, scope.name, note=True)
+def outage_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
+    """Report why a scope has no working primary."""
+    if outage := _find_outage(servers):
+        yield _report_outage(*outage, servers)
 
 
-def _advise_resume(scope: Scope, view: PostgresView) -> Remedy:
-    servers = ScopeServers(scope, view)
-    on_disk = {name: program.timeline for name, (_, program) in servers.patronis.items()}
-    if scope.may_have_stale_leader(on_disk):
-        return by_hand(
-            Action.DECIDE,
-            f"do not resume yet: {scope.leader} may be a stale primary, and a resume would discard"
-            " the commits of its successor. Run `pg_controldata DATA_DIR` on every server; if one"
-            f" has a higher timeline in any line, stop PostgreSQL on {scope.leader}, keep a copy of"
-            " its data for its own latest commits, and start PostgreSQL on that other server."
-            " Resume only if none has",
-        )
-    if steps := cures.end_pause(servers):
-        return Remedy("once the pause is no longer needed, {steps}", steps=steps)
-    # Advise a check before the resume. If Patroni resumes while the primary is cut off, a replica
-    # promotes itself to a second primary. The key of a dead leader stays listed for one `ttl`.
-    resume = "once `patronictl list` shows every member and the Leader, and still does"
-    resume += f" {scope.ttl} s later, "
-    return by_hand(Action.DECIDE, resume + view.advise_patronictl(scope, "patronictl resume"))
+def find_working_leader(servers: ScopeServers) -> DatabaseServer | None:
+    """Return the leader if it renews its key, and runs as the primary or as a standby leader."""
+    return servers.last if servers.scope.leader and not _find_outage(servers) else None
 
 
-def _failover_obstacles(scope: Scope) -> list[str]:
-    """Return why each replica could not take over; empty if one could, or if there is none."""
-    obstacles = [
-        f"{each.name} does not stream"
-        if each.is_streaming is False or not each.is_running
-        else cures.takeover_obstacle(each, scope)
-        for each in scope.servers
-        if each.name != scope.leader and not each.is_primary
-    ]
-    return obstacles if all(obstacles) else []
+def may_have_primary(servers: ScopeServers) -> bool:
+    """Return whether a primary may run, although the scope has no working leader."""
+    scope = servers.scope
+    if any(each.runs_as_primary for each in servers.all if each.is_stopped):
+        return True
+    if scope.has_pause and not _is_down_in_pause(servers):
+        return True
+    # The keys of a blocked scope may lack the configuration, and so do not show the failsafe mode.
+    return is_cut_off(servers) and (scope.is_failsafe or servers.is_blocked)
 
 
-def is_cut_off(scope: Scope, view: PostgresView) -> bool:
+def _is_down_in_pause(servers: ScopeServers) -> bool:
+    """Return whether the members show that no primary runs, although the pause would keep one."""
+    if not servers.present or any(each.runs_as_primary for each in servers.all):
+        return False
+    former = [each for each in servers.present if each.is_standby is False]
+    if any(each.led_last for each in former):
+        return True
+    return not servers.absent and (servers.has_hosts or bool(former))
+
+
+def is_cut_off(servers: ScopeServers) -> bool:
     """Return whether Patroni does not reach etcd. A scope without keys counts as cut off."""
-    outage = _find_outage(scope, view)
+    outage = _find_outage(servers)
     return outage is not None and outage[0] in CUT_OFF
 
 
@@ -155,11 +110,11 @@ def has_no_client(scope: Scope, view: PostgresView) -> bool:
     return bool(view.observation.status.rbac) and not view.access.writers(scope.prefix)
 
 
-def _report_outage(
-    kind: FindingType, problem: str, scope: Scope, view: PostgresView
-) -> StatusFinding:
-    cure = _find_cure(kind, scope, view) or cures.Cure(_advise_without_cure(kind, scope, view))
-    alternative = cure.alternative
+def _report_outage(kind: FindingType, problem: str, servers: ScopeServers) -> StatusFinding:
+    scope, view = servers.scope, servers.view
+    cure = _find_cure(kind, servers) or cures.Cure(NO_REMEDY)
+    remedy = cure.remedy or _advise_without_cure(kind, servers)
+    alternative = cure.alternative or advise_on_starting_over(servers)
     running = [at for at, each in view.running_patronis if each.prefix == scope.prefix]
     if kind is NO_MEMBERS and running:
         problem += f", although Patroni runs on {some_of(running)}"
@@ -167,11 +122,12 @@ def _report_outage(
         alternative = alternative or _advise_on_retirement(scope, view)
     if cure.cause:
         problem += f"; {cure.cause}"
-    return StatusFinding(kind, problem, cure.remedy, scope.name, alternative=alternative)
+    return StatusFinding(kind, problem, remedy, scope.name, alternative=alternative)
 
 
-def _advise_without_cure(kind: FindingType, scope: Scope, view: PostgresView) -> Remedy:
-    look = by_hand(Action.LOOK, _where_to_look(kind, scope, view))
+def _advise_without_cure(kind: FindingType, servers: ScopeServers) -> Remedy:
+    scope, view = servers.scope, servers.view
+    look = by_hand(Action.LOOK, _where_to_look(kind, servers))
     if kind not in CUT_OFF:
         return look
     if has_no_client(scope, view):
@@ -180,14 +136,12 @@ def _advise_without_cure(kind: FindingType, scope: Scope, view: PostgresView) ->
     return Remedy("{look}; {revive}", look=look, revive=revive)
 
 
-def _find_cure(kind: FindingType, scope: Scope, view: PostgresView) -> cures.Cure | None:
+def _find_cure(kind: FindingType, servers: ScopeServers) -> cures.Cure | None:
     """Return the cure that the keys and the servers show, unless etcd would not store its keys."""
+    scope, view = servers.scope, servers.view
     if view.etcd.raised or (kind in CUT_OFF and has_no_client(scope, view)):
         return None
-    if kind in {SILENT, NO_MEMBERS}:
-        return cures.cure_silence(ScopeServers(scope, view))
-    has_database = kind is NO_LEADER and scope.system_id
-    return cures.cure_no_leader(ScopeServers(scope, view)) if has_database else None
+    return cures.find_cure(servers) if scope.system_id or kind in CUT_OFF else None
 
 
 def _advise_on_prefix(scope: Scope, view: PostgresView) -> Remedy:
@@ -204,8 +158,8 @@ def _advise_on_prefix(scope: Scope, view: PostgresView) -> Remedy:
     return by_hand(Action.DECIDE, words)
 
 
-def _find_outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | None:
-    leader = scope.leading
+def _find_outage(servers: ScopeServers) -> tuple[FindingType, str] | None:
+    scope, view, leader = servers.scope, servers.view, servers.scope.leading
     is_locked = has_no_client(scope, view)
     rights = ", and no client has the right to its keys" if is_locked else ""
     if is_locked and view.unused_prefixes:
@@ -216,13 +170,13 @@ def _find_outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | 
     if not scope.is_live:
         seconds = min(each.lease_age or 0 for each in scope.servers)
         return SILENT, f"all members have been silent for {seconds} s{rights}"
-    if scope.prefix in view.reading.blocked:
+    if servers.is_blocked:
         return None  # `block_findings` explains why there is no leader.
     if not scope.leader:
         return NO_LEADER, "it has no leader" + ("" if scope.system_id else " and no database yet")
     if leader is None or scope.is_silent(leader):
         return LEADER_SILENT, f"its leader {scope.leader} is silent"
-    if ScopeServers(scope, view).is_stopped(leader):
+    if all(each.is_stopped for each in servers.all if each.led_last):
         return LEADER_SILENT, f"Patroni is stopped on its leader {leader.name}"
     if leader.is_running and (leader.is_primary or scope.is_standby):
         return None
@@ -230,11 +184,25 @@ def _find_outage(scope: Scope, view: PostgresView) -> tuple[FindingType, str] | 
     return LEADER_DOWN, f"PostgreSQL on its leader {leader.name} is {state}"
 
 
-def _where_to_look(kind: FindingType, scope: Scope, view: PostgresView) -> str:
-    verb = "start Patroni if it is stopped, and read" if kind in CUT_OFF else "read"
-    if kind is NO_MEMBERS:
-        verb = "start Patroni if it is stopped and the scope was not renamed or retired, and read"
-    look = f"on the servers of {scope.name}, {verb} {database_servers.LOG}"
+def _advise_start(servers: ScopeServers) -> str:
+    """Return how to start Patroni on uninspected servers so that no lagging replica wins."""
+    scope, last = servers.scope, servers.last
+    if scope.has_pause or servers.is_blocked:
+        return "start it"
+    if last and find_proof(servers, last).holds:
+        return f"start it on {last.name}, and on the others only once that leads"
+    if scope.is_paused is None:
+        return "start it on the last primary, and on the others only once that leads"
+    pause = servers.view.advise_patronictl(scope, "patronictl edit-config --force -s pause=true")
+    return f"first {pause}, so that no lagging replica wins, then start it, and ask again"
+
+
+def _where_to_look(kind: FindingType, servers: ScopeServers) -> str:
+    scope, view = servers.scope, servers.view
+    look = f"on the servers of {scope.name}, read {database_servers.LOG}"
+    if kind in CUT_OFF:
+        is_used = " and the scope was not renamed or retired" if kind is NO_MEMBERS else ""
+        look += f". If Patroni is stopped{is_used}, {_advise_start(servers)}"
     # Mention that Patroni may be too old, because nothing else would show it: its version is
     # unknown once the member keys have expired, and etcd does not log this cause.
     versions = filter(None, (row.observed.version for row in view.etcd.rows))

@@ -8,7 +8,7 @@ from etcd_component.advice.remedy import NO_REMEDY, Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity
 from etcd_component.shared.io.printable import printable
-from etcd_component.shared.patroni.scope import Scope
+from etcd_component.status.findings.postgres.servers import ScopeServers
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import StatusFinding
 from etcd_component.text.words import some_of
@@ -54,8 +54,9 @@ def reading_findings(view: PostgresView) -> Iterator[StatusFinding]:
         yield StatusFinding(NOT_SEARCHED, problem, note=True)
 
 
-def unused_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
+def unused_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
     """Note a declared prefix that has no keys."""
+    scope, view = servers.scope, servers.view
     check = f"if Patroni runs, check its `scope` and `namespace`, and that it is {FIXED_PATRONI}"
     problem = "a client is declared for it, but Patroni has written no keys yet"
     needed = {view.needed_prefix(each) for each in view.reading.scopes}

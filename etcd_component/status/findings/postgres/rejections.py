@@ -23,6 +23,7 @@ from etcd_component.shared.diagnosis.rejections import (
 )
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.findings.postgres import leaders
+from etcd_component.status.findings.postgres.servers import ScopeServers
 from etcd_component.status.findings.postgres.view import PostgresView
 from etcd_component.status.results import StatusFinding
 from etcd_component.text.words import some_of
@@ -59,14 +60,15 @@ WRITE_DENIED = FindingType(
 _TYPES = {LOGIN: LOGIN_REJECTED, HANDSHAKE: HANDSHAKE_FAILED, PERMISSION: WRITE_DENIED}
 
 
-def rejection_findings(scope: Scope, view: PostgresView) -> Iterator[StatusFinding]:
+def rejection_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
     """Report each kind of request that etcd has rejected: login, handshake or write.
 
     A finding is only a note if Patroni's leader has renewed its lease since the rejection.
     """
+    scope, view = servers.scope, servers.view
     if not view.rejections:
         return
-    writers, is_cut_off = view.access.writers(scope.prefix), leaders.is_cut_off(scope, view)
+    writers, is_cut_off = view.access.writers(scope.prefix), leaders.is_cut_off(servers)
     own = [each for each in view.rejections if _is_own(each, scope, writers)]
     found, label = _recent_rejections(own, scope), "the cause"
     if is_cut_off and not found:

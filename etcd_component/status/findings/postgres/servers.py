@@ -1,152 +1,161 @@
-"""The database servers of a scope: which of them are present, and the commands to run there."""
+"""The facts about a scope's servers, from its keys and from the machines in `hosts`."""
 
-import shlex
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from functools import cached_property
 
-from etcd_component.advice.database_servers import FIND_CONFIGURATION, PatroniCommands
-from etcd_component.advice.remedy import Action, Command, Manual, Step
 from etcd_component.plan.delivery.verification import own_programs
 from etcd_component.shared.patroni.scope import Scope, Server, slot_name
-from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport
+from etcd_component.shared.protocol.delivery import DeliveryReport
 from etcd_component.ssh.diagnosis.failures import Failure, Kind
+from etcd_component.status.database_server import DatabaseServer
 from etcd_component.status.findings.postgres.view import PostgresView
 
 
 @dataclass(frozen=True)
-class Absence:
-    """A server that belongs to the scope, and takes no part in it."""
-
-    reason: str
-    """A clause that names the server."""
-    step: Step | None = None
-    """The step that brings it back; None if there is no definite one."""
-    name: str = ""
-    """Its member name, if that is known."""
-    may_be_gone: bool = False
-    """Whether nothing shows that the server still exists."""
-
-
-@dataclass(frozen=True)
 class ScopeServers:
-    """A scope's members, compared with the machines in the `hosts` of its clients."""
+    """The servers of one scope."""
 
     scope: Scope
     view: PostgresView
 
     @cached_property
-    def _reports(self) -> list[tuple[str, DeliveryReport]]:
-        reports = self.view.observation.servers
-        clients = self.view.clients(self.scope.prefix)
-        return [each for client in clients for each in reports.get(client, {}).items()]
-
-    @cached_property
-    def patronis(self) -> dict[str, tuple[str, ClientProgram]]:
-        """The address and the program of each inspected Patroni, by its member name."""
-        return {
-            each.name: (address, each)
-            for address, report in self._reports
-            for each in own_programs([report])
-            if each.prefix == self.scope.prefix and each.name
-        }
-
-    @cached_property
-    def absent(self) -> list[Absence]:
-        """The servers that `hosts` or the keys mention, and that are not known to take part."""
-        found = [
-            absence
-            for address, program in self.patronis.values()
-            if (absence := self._find_absent_patroni(address, program))
-        ]
-        found += [
-            Absence(f"Patroni on {address} may use another DCS", name=each.name)
-            for address, report in self._reports
-            for each in report.programs
-            if each.is_foreign and each.prefix == self.scope.prefix
-        ]
-        seen = {address for address, report in self._reports if self._shows_scope(report)}
-        unseen = {at: report for at, report in self._reports if at not in seen}
-        found += [_describe_unseen(*each) for each in unseen.items() if not self._is_other(each[0])]
-        if found:
-            return found  # The other names in the keys may be those of the same servers.
-        listed = {slot_name(each.name) for each in self.members}
-        return [
-            Absence(f"the former member {each} is not listed", may_be_gone=True)
-            for each in sorted(self.scope.known - listed)
-        ]
+    def all(self) -> tuple[DatabaseServer, ...]:
+        """Each listed server, each further member, and each name that only other keys mention."""
+        last = self.last_name
+        return tuple(replace(e, led_last=bool(last) and e.name == last) for e in self._servers)
 
     @property
-    def members(self) -> list[Server]:
-        """The members that renew their keys."""
-        return [each for each in self.scope.servers if not self.scope.is_silent(each)]
+    def with_data(self) -> list[DatabaseServer]:
+        """The servers that may have commits."""
+        return [each for each in self.all if each.has_data]
 
     @property
-    def are_inspected(self) -> bool:
+    def present(self) -> list[DatabaseServer]:
+        """The servers whose Patroni takes part in the scope."""
+        return [each for each in self.all if not each.is_absent]
+
+    @property
+    def absent(self) -> list[DatabaseServer]:
+        """The servers whose Patroni is not known to take part in the scope."""
+        return [each for each in self.all if each.is_absent]
+
+    @property
+    def last(self) -> DatabaseServer | None:
+        """The server that `last_name` names; None also if it is one whose name is unknown."""
+        return next((each for each in self.all if each.led_last), None)
+
+    @property
+    def has_hosts(self) -> bool:
         """Whether `hosts` says which servers the scope has."""
         return bool(self._reports)
 
     @property
-    def are_complete(self) -> bool:
-        """Whether `hosts` lists the scope's servers, and each of them is a member."""
-        return self.are_inspected and not self.absent
+    def is_shared(self) -> bool:
+        """Whether a client lists servers for other scopes or Citus groups too."""
+        declared = self.view.etcd.cluster.patroni_clients
+        return any(
+            declared[each] != self.scope.prefix for each in self.view.clients(self.scope.prefix)
+        )
 
-    def is_confirmed(self, member: Server) -> bool:
-        """Return whether a member's Patroni was seen to run, or `hosts` is not there to ask."""
-        found = self.patronis.get(member.name)
-        return found[1].is_running if found else not self.are_inspected
+    @property
+    def is_blocked(self) -> bool:
+        """Whether a restore blocks the scope's election."""
+        return self.scope.prefix in self.view.reading.blocked
 
-    def is_stopped(self, member: Server) -> bool:
-        """Return whether a member's Patroni was seen not to run, so that its key is a leftover."""
-        programs = own_programs([report for _, report in self._reports])
-        own = [e for e in programs if e.prefix == self.scope.prefix and e.name == member.name]
-        return bool(own) and not any(each.is_running for each in own)
+    @cached_property
+    def last_name(self) -> str:
+        """The member that leads or led last; empty unless the keys show it."""
+        scope = self.scope
+        if scope.leader or not self._has_history:
+            return scope.leader
+        if any(each.timeline > scope.timeline for each in self._servers if each.has_data):
+            return ""
+        # On timeline 1, `history` names nobody. A server that is up but has no key yet may turn out
+        # to be a former primary too.
+        former = [each.name for each in scope.servers if each.was_primary]
+        are_all_seen = all(each.may_be_gone for each in self._servers if each.is_absent)
+        is_alone = scope.timeline == 1 and len(former) == 1 and are_all_seen
+        return former[0] if is_alone else scope.promoted
 
-    def may_have_leftover_key(self, member: Server) -> bool:
-        """Return whether a member's key may be from before the last start of its Patroni."""
-        _, program = self.patronis.get(member.name, ("", ClientProgram()))
-        return program.uptime is not None and program.uptime <= self.scope.ttl
+    @property
+    def _has_history(self) -> bool:
+        # A restore may have left an outdated `history`, and without `config` no leader has written
+        # one. That of a standby cluster follows the cluster from which it replicates.
+        scope = self.scope
+        return not (self.is_blocked or scope.is_paused is None or scope.is_standby)
 
-    def patronictl(self, name: str, verb: str, *arguments: str) -> Command | None:
-        """Return a patronictl command for a member's server; None if its address is unknown."""
-        advertised = (at for each in self.scope.servers if each.name == name for at in each.hosts)
-        address, program = self.patronis.get(name) or (next(advertised, ""), ClientProgram())
-        parent = self.view.needed_prefix(self.scope)
-        last = self.scope.prefix.split("/")[-2]
-        # The keys show a Citus group only beside those of group 0, which a restore may lack.
-        is_group = last.isdigit() and self.scope.prefix.endswith(f"/{program.scope}/{last}/")
-        group = ["--group", last] if is_group or parent != self.scope.prefix else []
-        scope = program.scope or parent.split("/")[-2]
-        # patronictl would take such a name for an option, and restart all members.
-        if not address or name.startswith("-") or scope.startswith("-") or not scope.isprintable():
-            return None
-        commands = PatroniCommands(program.config, program.unit, "root", program.variables)
-        line = f"{commands.patronictl} {shlex.join([verb, scope, *arguments, *group])}"
-        return Command(line if program.config else f"{FIND_CONFIGURATION}; {line}", server=address)
+    @cached_property
+    def _reports(self) -> list[tuple[str, DeliveryReport]]:
+        """The address and the report of each server that a client lists for this scope."""
+        return [
+            (address, report)
+            for client in self.view.clients(self.scope.prefix)
+            for address, report in self.view.observation.servers.get(client, {}).items()
+            if not self._shows_other_scope(report, self.view.etcd.cluster.patroni_clients[client])
+        ]
 
-    def _find_absent_patroni(self, address: str, program: ClientProgram) -> Absence | None:
-        if not program.is_running:
-            start = Command(shlex.join(["systemctl", "start", program.unit]), server=address)
-            reason = f"Patroni is stopped on {address}"
-            return Absence(reason, start if program.unit else None, program.name)
-        if all(each.name != program.name for each in self.members):
-            return Absence(f"Patroni on {address} has no member key", name=program.name)
-        return None
+    def _shows_other_scope(self, report: DeliveryReport, client_prefix: str) -> bool:
+        """Return whether a server runs only other scopes or Citus groups of the same client."""
+        if client_prefix == self.scope.prefix:
+            return False
+        if not all(e.name and e.prefix and e.prefix != self.scope.prefix for e in report.programs):
+            return False
+        return any(each.prefix.startswith(client_prefix) for each in own_programs([report]))
 
-    @staticmethod
-    def _shows_scope(report: DeliveryReport) -> bool:
-        """Return whether a report says to which scopes its server belongs."""
-        return bool(report.programs) and all(each.prefix and each.name for each in report.programs)
+    @cached_property
+    def _servers(self) -> list[DatabaseServer]:
+        found = [*{(each.address, each.name): each for each in self._find_inspected()}.values()]
+        for address, report in self._reports:
+            if all(each.address != address for each in found):
+                found.append(self._describe_uninspected(address, report, found))
+        names = {each.name for each in found}
+        found += [
+            DatabaseServer(each.name, next(iter(each.hosts), ""), member=self._if_renewed(each))
+            for each in self.scope.servers
+            if each.name not in names
+        ]
+        if "" in names:
+            return found  # The other names in the keys may be those of the nameless servers.
+        last = self.scope.leader or (self.scope.promoted if self._has_history else "")
+        known = {each: each for each in self.scope.known} | {slot_name(last): last}
+        listed = {"", *(slot_name(each.name) for each in found)}
+        return found + [DatabaseServer(known[each]) for each in sorted(known.keys() - listed)]
 
-    def _is_other(self, address: str) -> bool:
-        """Return whether only other scopes or Citus groups have a member at this address."""
-        scopes = self.view.reading.scopes
-        owners = {s.prefix for s in scopes for each in s.servers if address in each.hosts}
-        return bool(owners) and self.scope.prefix not in owners
+    def _find_inspected(self) -> Iterator[DatabaseServer]:
+        keys = {each.name: self._if_renewed(each) for each in self.scope.servers}
+        for address, report in self._reports:
+            for each in own_programs([report]):
+                if each.prefix == self.scope.prefix and each.name:
+                    member = keys.get(each.name)
+                    yield DatabaseServer(
+                        each.name, address, answers=True, program=each, member=member
+                    )
+
+    def _describe_uninspected(
+        self, address: str, report: DeliveryReport, found: Sequence[DatabaseServer]
+    ) -> DatabaseServer:
+        """Return a listed server without a known Patroni, with the key that advertises it."""
+        is_up = isinstance(report.error, Failure) and report.error.kind is not Kind.UNCLEAR
+        server = DatabaseServer(address=address, answers=report.has_answered or is_up)
+        names = {each.name for each in found}
+        for each in self.scope.servers:
+            if address in each.hosts and each.name not in names:
+                return replace(server, name=each.name, member=self._if_renewed(each))
+        return server
+
+    def _if_renewed(self, member: Server) -> Server | None:
+        return None if self.scope.is_silent(member) else member
 
 
-def _describe_unseen(address: str, report: DeliveryReport) -> Absence:
-    is_up = isinstance(report.error, Failure) and report.error.kind is not Kind.UNCLEAR
-    if report.has_answered or is_up:
-        return Absence(f"no Patroni could be inspected on {address}")
-    start = Manual(Action.START_MACHINE, f"start the database server {address}", server=address)
-    return Absence(f"{address} does not answer", start, may_be_gone=True)
+def describe_absence(server: DatabaseServer) -> str:
+    """Return a clause that says why a server counts as absent."""
+    if server.answers is None:
+        return f"the member {server.name} has no live key"
+    if not server.answers:
+        return f"{server.address} does not answer"
+    if not server.program:
+        return f"no Patroni of this scope could be inspected on {server.address}"
+    if server.is_stopped:
+        return f"Patroni is stopped on {server.address}"
+    return f"Patroni on {server.address} has no member key"

@@ -21,7 +21,10 @@ REPLICA = {"api_url": "http://db-1:8008/patroni", "role": "replica", "state": "r
 WAITING = {**BLOCKED, "members/db-1": json.dumps(REPLICA)}
 EMPTY = {"api_url": "http://db-2:8008/patroni", "role": "uninitialized", "state": "stopped"}
 WITHOUT_DATA = {**BLOCKED, "members/db-2": json.dumps(EMPTY)}
-LEADING = {"leader": "db-1", "members/db-1": json.dumps(REPLICA | {"role": "primary"})}
+LEADING = {
+    "leader": "db-1",
+    "members/db-1": json.dumps(REPLICA | {"role": "primary", "xlog_location": 5}),
+}
 FAILOVER = "patronictl failover --candidate NAME --force"
 
 

@@ -1,113 +1,46 @@
 """The Fix for PostgreSQL in disasters, from Patroni's keys and the answers of its servers."""
 
-import json
 from dataclasses import replace
 
 import pytest
 
 from etcd_component.advice.database_servers import FIND_CONFIGURATION
 from etcd_component.advice.remedy import Action, Command
-from etcd_component.shared.access.permissions import RangePermission
-from etcd_component.shared.patroni.reader import read
-from etcd_component.shared.protocol.delivery import DeliveryReport
-from etcd_component.status.analysis import analyze
-from etcd_component.status.collect.access import UsersAndRoles
 from etcd_component.status.output import formats
-from etcd_component.status.postgres import _choose_first, with_postgres
+from etcd_component.status.postgres import _choose_first
 from tests.support.clusters.status_json import violations
-from tests.unit.shared.patroni.patroni_store import Store
-from tests.unit.status.client_servers import FILE, PREFIX, server, with_hosted_client
-from tests.unit.status.observations import off, plain_certificates, with_nospace, with_status
+from tests.unit.status.client_servers import FILE, server
+from tests.unit.status.findings.patroni_scopes import (
+    BLOCK,
+    BOOTED,
+    DEAD,
+    DEMOTED,
+    DOWN,
+    END,
+    LEADS,
+    LIMIT,
+    PAUSE,
+    PRIMARY,
+    RESUME,
+    SET_PAUSE,
+    STANDBY,
+    START,
+    STOPPED,
+    UP,
+    actions,
+    failover,
+    fix,
+    history,
+    replica,
+    restart,
+    short,
+    status,
+    streaming,
+    words,
+)
+from tests.unit.status.observations import off, plain_certificates, with_nospace
 
-__all__ = ["plain_certificates"]
-
-UP, BOOTED, STOPPED, DEAD = "up", "booted", "stopped", "dead"
-END, LIMIT = 0x5000000, 2**20
-PAUSE = {"config": {"ttl": 30, "pause": True}}
-STANDBY = {"config": {"ttl": 30, "pause": True, "standby_cluster": {"host": "elsewhere"}}}
-BLOCK = {"status": {"optime": 2**63 - 1}}
-LEADS = {"leader": "db-1"}
-DEMOTED = {"role": "demoted", "state": "stopped"}
-DOWN = {"role": "replica", "state": "stopped"}
-PRIMARY = {"role": "primary", "state": "running", "timeline": 1, "xlog_location": END}
-RIGHTS = frozenset({RangePermission("readwrite", PREFIX, "/pg/main0")})
-ACCESS = UsersAndRoles({"pg": frozenset({"pg"})}, {"pg": RIGHTS})
-START, RESUME = "systemctl start patroni.service", "resume main --wait"
-
-
-def replica(lag=0, **fields):
-    return PRIMARY | {"role": "replica", "xlog_location": END - lag} | fields
-
-
-def history(*names):
-    return {"history": [[n, n, "no target", "today", name] for n, name in enumerate(names, 1)]}
-
-
-def restart(number):
-    return number, f"restart main db-{number} --force"
-
-
-def failover(number):
-    return number, f"failover main --candidate db-{number} --force"
-
-
-def answer(number, state, timeline=0):
-    if state == DEAD:
-        return DeliveryReport("pg", "timed out", has_answered=False)
-    uptime = {UP: 31, BOOTED: 30}.get(state)
-    return server(
-        name=f"db-{number}",
-        scope="main",
-        is_running=state != STOPPED,
-        uptime=uptime,
-        timeline=timeline,
-    )
-
-
-@pytest.fixture
-def status(well):
-    """Each member is the value of its key, or None. `hosts` has the state of each server."""
-
-    def report(members, keys=(), hosts=(UP, UP), uptime=600, etcd=lambda seen: seen, on_disk=()):
-        values = {"config": {"ttl": 30}, "status": {"optime": END}, **dict(keys)}
-        values["initialize"] = "7589012345678901234"
-        for n, member in enumerate(members, 1):
-            if member:
-                url = f"http://10.0.1.{n}:8008/patroni"
-                values[f"members/db-{n}"] = {"api_url": url, "version": "4.1.5", **member}
-        texts = {k: v if isinstance(v, str) else json.dumps(v) for k, v in values.items() if v}
-        reading = read(Store({PREFIX + k: v for k, v in texts.items()}), [PREFIX], leases=False)
-        seen = with_hosted_client(replace(well, cluster=replace(well.cluster, access=ACCESS)))
-        answers = {
-            f"10.0.1.{n}": answer(n, each, dict(on_disk).get(n, 0))
-            for n, each in enumerate(hosts, 1)
-        }
-        seen = replace(seen, servers={"pg": answers} if hosts else {})
-        for seq in (1, 2, 3):
-            seen = with_status(seen, seq, started=seen.time - uptime)
-        return with_postgres(analyze(seen := etcd(seen)), seen, reading, "prod")
-
-    return report
-
-
-def short(steps):
-    """Return the number of the server and the gist of each step that a program can take."""
-    return [
-        (int(step.server[-1]), step.line.removeprefix(f"patronictl -c {FILE} "))
-        if isinstance(step, Command)
-        else (int(step.server[-1]), "boot")
-        for step in steps
-        if isinstance(step, Command) or step.action is Action.START_MACHINE
-    ]
-
-
-def fix(report):
-    return short(report.postgres.fix)
-
-
-def words(report):
-    print(printed := formats.as_text([report], width=100, colour=False))
-    return " ".join(printed.split())
+__all__ = ["plain_certificates", "status"]
 
 
 @pytest.mark.parametrize(
@@ -141,13 +74,18 @@ def test_after_a_power_outage_in_a_pause_the_last_primary_is_restarted(
         ((DEMOTED, replica(timeline=3)), history("db-1"), (UP, UP)),
         ((DEMOTED, DOWN), BLOCK | history("db-1"), (UP, UP)),
         ((DEMOTED | {"pause": True}, DOWN | {"pause": True}), {"config": None}, (UP, UP)),
-        ((DOWN, None), {}, ()),
+        ((DEMOTED, DEMOTED), {}, ()),
     ],
 )
 def test_without_proof_of_the_last_primary_no_server_is_named(status, members, keys, hosts):
     report = status(members, PAUSE | keys, hosts)
-    assert fix(report) == short(report.postgres.alternative) == []
-    assert "pg_controldata" in words(report)
+    replicas = [
+        restart(n)
+        for n, each in enumerate(members, 1)
+        if each and each["role"] == "replica" and each["state"] == "stopped"
+    ]
+    assert (fix(report), report.postgres.alternative) == (replicas, ())
+    assert replicas or "`ls DATA_DIR/pg_wal/*.history`" in words(report)
 
 
 @pytest.mark.parametrize(("state", "step"), [(DEAD, "boot"), (STOPPED, START)])
@@ -155,7 +93,6 @@ def test_a_stale_former_primary_waits_for_its_missing_successor(status, state, s
     report = status((DEMOTED, None), PAUSE | history("db-2"), (UP, state))
     assert (fix(report), report.postgres.alternative) == ([(2, step)], ())
     assert "PRIMARY UNCERTAIN" in words(report)
-    assert "pg_controldata" in words(report)
 
 
 def test_on_timeline_1_a_server_that_is_up_is_listed_before_any_is_named(status):
@@ -172,17 +109,17 @@ def test_a_scope_that_only_has_to_wait_delays_no_other(status):
     waiting, curable = (status((each, DOWN), PAUSE).postgres for each in (PRIMARY, DEMOTED))
     other = replace(curable.first, member="other")
     assert _choose_first([*waiting.findings, other]) is other
-    assert _choose_first([*waiting.findings, curable.first]) is None
+    assert _choose_first([*waiting.findings, curable.first]) is waiting.first
 
 
 @pytest.mark.parametrize("first", [PRIMARY, DEMOTED | {"state": "starting"}])
 def test_nothing_is_restarted_while_a_primary_runs_or_starts(status, first):
-    assert status((first, DEMOTED), PAUSE | history("db-2")).postgres.fix == ()
+    assert fix(status((first, DEMOTED), PAUSE | history("db-2"))) == []
 
 
-def test_paused_replicas_are_started_and_then_left_to_elect(status):
+def test_paused_replicas_are_started_and_the_one_ahead_is_promoted(status):
     assert fix(status((DOWN, replica()), PAUSE)) == [restart(1)]
-    assert fix(status((replica(), replica()), PAUSE)) == [(1, RESUME)]
+    assert fix(status((replica(64), replica()), PAUSE)) == [failover(2)]
     assert fix(status((replica(), None), PAUSE, (UP, DEAD))) == [(2, "boot")]
 
 
@@ -193,7 +130,8 @@ def test_without_hosts_the_command_finds_the_configuration(status):
 
 
 def test_a_pause_that_may_end_is_the_fix_but_no_problem(status):
-    report = status((PRIMARY, DOWN), PAUSE | LEADS)
+    assert fix(status((PRIMARY, DOWN), PAUSE | LEADS)) == [(1, RESUME)]
+    report = status((PRIMARY, streaming()), PAUSE | LEADS)
     assert fix(report) == [(1, RESUME)]
     assert report.exit_status(fail_on_postgres=True) == 0
     assert "once the pause is no longer needed: run this as root on the database" in words(report)
@@ -235,7 +173,11 @@ def test_a_paused_standby_cluster_resumes_once_all_members_are_listed(status):
 def test_a_blocked_election_goes_to_the_member_that_is_furthest_ahead(status, keys):
     report = status((replica(64), replica()), keys)
     assert fix(report) == [failover(2)]
-    for said in ("db-1 is on timeline 1 at 0/4FFFFC0", "at 0/5000000", "`/replica?lag=` answers"):
+    for said in (
+        "db-1 yes runs replica running 1 0/4FFFFC0",
+        "1 0/5000000",
+        "`/replica?lag=` answers",
+    ):
         assert said in words(report)
     assert fix(status((replica(64, timeline=2), replica()), keys)) == [failover(1)]
 
@@ -247,8 +189,8 @@ def test_a_blocked_election_goes_to_the_member_that_is_furthest_ahead(status, ke
         ((replica(), replica()), {"hosts": (UP, DEAD)}, [(2, "boot")], "does not answer"),
         ((replica(64), None), {"hosts": (UP, STOPPED)}, [(2, START)], "stopped on 10.0.1.2"),
         ((replica(64), None), {}, [], "10.0.1.2 has no member key"),
-        ((replica(64), DOWN), {}, [], "db-2 is stopped"),
-        ((replica(64), PRIMARY), {}, [], "runs as the primary"),
+        ((replica(64), DOWN), {}, [], "does not start on db-2"),
+        ((replica(64), PRIMARY), {}, [], "db-2 runs or starts as a primary"),
         ((replica(64), replica(timeline=0)), {}, [], "db-2"),
         ((replica(64), replica(tags={"nofailover": True})), {}, [], "nofailover"),
         ((replica(64), replica()), {"uptime": 30}, [], "30 s"),
@@ -276,11 +218,11 @@ def test_a_failover_that_may_lose_commits_is_only_an_alternative(status):
     assert not status((None, replica(LIMIT + 1)), {}, (STOPPED, UP)).postgres.alternative
 
 
-def test_replicas_that_cannot_take_over_are_the_cause_of_no_primary(status):
-    report = status((None, replica(LIMIT + 1)), {}, (STOPPED, UP))
-    assert fix(report) == [(1, START)]
-    assert "no replica can take over: db-2 lags by" in words(report)
-    assert status((None, replica(LIMIT)), {}, (DEAD, UP)).postgres.fix == ()
+@pytest.mark.parametrize("lag", [0, LIMIT + 1])
+def test_the_fix_does_not_depend_on_whether_a_replica_might_win(status, lag):
+    members, keys = (None, replica(lag, timeline=2)), history("db-1")
+    assert fix(status(members, keys, (STOPPED, UP))) == [(1, START)]
+    assert fix(status(members, keys, (DEAD, UP))) == [(1, "boot")]
 
 
 @pytest.mark.parametrize(
@@ -288,9 +230,9 @@ def test_replicas_that_cannot_take_over_are_the_cause_of_no_primary(status):
     [
         ((replica(LIMIT, replication_state="streaming"),), False),
         ((replica(LIMIT + 1, replication_state="streaming"),), True),
-        ((replica(),), True),
+        ((replica(),), False),
         ((replica(version="3.0.2"),), False),
-        ((DOWN,), True),
+        ((DOWN,), False),
         ((DOWN, replica(replication_state="streaming")), False),
         ((), False),
     ],
@@ -302,11 +244,11 @@ def test_a_scope_that_could_not_fail_over_gets_a_note(status, others, is_noted):
 
 
 def test_no_stopped_replica_is_started_before_the_last_primary(status):
-    nobody, pause = (None, None), "edit-config main --force --quiet -s pause=true"
+    nobody, pause = (None, None), SET_PAUSE
     assert fix(status(nobody, history("db-2"), (STOPPED, STOPPED))) == [(2, START)]
     assert fix(status(nobody, history("db-2"), (STOPPED, DEAD))) == [(2, "boot")]
     found = status(nobody, {}, (STOPPED, DEAD)).postgres
-    assert (short(found.fix), short(found.alternative)) == ([(2, "boot")], [(1, START)])
+    assert (short(found.fix), short(found.alternative)) == ([(2, "boot")], [(1, pause), (1, START)])
     assert fix(status(nobody, {}, (STOPPED, UP))) == []
     assert fix(status(nobody, history("db-9"), (STOPPED, STOPPED))) == []
     lagging = (None, None, replica(LIMIT + 1))
@@ -322,13 +264,13 @@ def test_no_command_is_advised_that_etcd_cannot_store(status):
 
 def test_the_choice_between_two_primaries_comes_with_their_positions(status):
     report = status((PRIMARY, PRIMARY | {"timeline": 2}), PAUSE | LEADS)
-    assert "(db-1 is on timeline 1 at 0/5000000 and db-2 is on timeline 2 at" in words(report)
+    assert "running 1 0/5000000 yes 10.0.1.2 db-2 yes runs primary running 2 0/5" in words(report)
     assert fix(report) == []
 
 
 @pytest.mark.parametrize("junk", ["{}", "[1]", "[[]]", '[["x"]]', "null", '[[1,1,"",1,{"a":1}]]'])
 def test_a_history_that_is_not_understood_proves_no_last_primary(status, junk):
-    assert fix(status((DEMOTED, DOWN), PAUSE | {"history": junk})) == []
+    assert fix(status((DEMOTED, DOWN), PAUSE | {"history": junk})) == [restart(2)]
 
 
 @pytest.mark.parametrize(
@@ -343,13 +285,18 @@ def test_a_leader_that_may_be_stale_is_not_resumed_in_words_either(status, membe
     said = words(status(members, PAUSE | LEADS | keys))
     assert "patronictl resume" not in said
     assert RESUME not in said
-    assert "pg_controldata" in said
+    assert "do not resume yet: db-1 may be a stale primary" in said
 
 
 def beside_a_former_primary(status, timeline, **servers):
     """Return the status of a paused leader on timeline 2, whose rival has this one on its disk."""
     members, keys = (DEMOTED, PRIMARY | {"timeline": 2}), PAUSE | {"leader": "db-2"}
-    return status(members, keys | history("db-2"), on_disk={1: timeline, 2: 2}, **servers)
+    return status(
+        members,
+        keys | history("db-2"),
+        on_disk={1: {"timeline": timeline}, 2: {"timeline": 2}},
+        **servers,
+    )
 
 
 def test_a_former_primary_does_not_delay_the_resume_of_its_successor(status):
@@ -372,8 +319,7 @@ def test_a_leaders_key_that_may_be_a_leftover_must_last_a_ttl_before_a_resume(st
 
 def test_no_resume_lets_a_diverged_replica_win_by_its_position(status):
     report = status((replica(), replica(64, timeline=2)), PAUSE | history("db-2"))
-    assert (fix(report), short(report.postgres.alternative)) == ([], [failover(2)])
-    assert fix(status((replica(64), replica(timeline=2)), PAUSE | history("db-2"))) == [(1, RESUME)]
+    assert fix(report) == [failover(2)]
 
 
 def test_a_server_of_the_scope_that_uses_another_dcs_is_missing(status):
@@ -394,7 +340,6 @@ def test_too_few_members_for_a_quorum_commit_elect_nobody(status):
     report = status((None, replica(), None), keys, (DEAD, UP, DEAD))
     assert fix(report) == [(1, "boot"), (3, "boot")]
     assert short(report.postgres.alternative) == [failover(2)]
-    assert status((None, replica(), replica()), keys, (DEAD, UP, UP)).postgres.fix == ()
 
 
 def test_a_replica_that_stays_in_its_start_does_not_delay_the_last_primary(status):
@@ -440,7 +385,8 @@ def test_a_postgresql_that_fails_to_start_is_not_waited_for(status, members, key
 
 def test_a_primary_that_is_lost_in_a_pause_leaves_a_way_on(status):
     roster = {"status": {"optime": END, "retain_slots": ["db_1", "db_2"]}}
-    assert "gone for good" in words(status((replica(), None), PAUSE | roster, (UP,)))
+    report = status((replica(), None), PAUSE | roster, (UP,))
+    assert (actions(report), short(report.postgres.alternative)) == ([Action.DECIDE], [failover(1)])
 
 
 def test_a_command_has_the_variables_from_which_patroni_takes_its_scope(status):
