@@ -55,7 +55,10 @@ def _create(member: Member, scope: str) -> list[str]:
             "role": "replica" if number else "primary",
             "version": "4.1.5",
             "timeline": 1,
+            "xlog_location": 1,
         }
+        if number:
+            value["replication_state"] = "streaming"
         keys.append((f"members/db-{number}", json.dumps(value), lease))
     put_all(member, [(f"/service/{scope}/{key}", value, lease) for key, value, lease in keys])
     return leases
