@@ -16,6 +16,7 @@ COMMITS: Final = {
     "0.9": "ff958651",
     "0.10": "b181ba89",
     "0.11": "d27c02c40",
+    "0.12": "01bfc5851",
 }
 """The commit of each release."""
 

@@ -25,6 +25,7 @@ SITES = {
     "0.9": sites.Learner,
     "0.10": sites.Learner,
     "0.11": sites.Learner,
+    "0.12": sites.Learner,
 }
 *_, NEWEST = SITES
 
