@@ -28,6 +28,7 @@ __all__ = ["pair"]
 pytestmark = pytest.mark.feature("patroni")
 
 FAILURE = "PostgreSQL has lost or changed its primary during this update, in the scope main."
+DOUBT = "PostgreSQL may have lost its primary during this update, in the scope main:"
 APP = {"app": {"kind": "generic", "prefix": "/app/"}}
 FREEZE = "kill -{} $(systemctl show -p MainPID --value patroni)"
 _HANG = 'case $BASH_EXECUTION_STRING in *" rollout "*) echo >/tmp/begun; read </tmp/go;; esac'
@@ -103,7 +104,7 @@ def test_a_leader_key_that_outlives_its_patroni_fails_only_one_update(project, p
     assert f"{leader} has not renewed the leader's key" in words(failed)
     assert "client app was removed" in words(failed)
     assert "Before the update stopped" not in words(failed)
-    assert words(failed).rpartition("error: ")[2].startswith(FAILURE)
+    assert words(failed).rpartition("error: ")[2].startswith(DOUBT)
 
     assert "may have lost its primary" in words(stack.up())
     assert stack.patient.status().status == 1

@@ -88,7 +88,7 @@ class Advice:
             is_deferred=says(_DEFERRED),
             openings=_read_openings(unguarded),
             keeps_voter=says("not removed, and nothing was deleted"),
-            lost_primary=says("has lost or changed its primary during this update"),
+            lost_primary=says("(has lost or changed|may have lost) its primary during this update"),
             keeps_access=says("access that was to end still works"),
         )
 

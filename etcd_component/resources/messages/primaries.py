@@ -37,6 +37,7 @@ from etcd_component.status.output.primaries import (
     describe_failure,
     describe_unchecked,
     describe_unproven,
+    find_doubtful,
     find_lost_primaries,
 )
 from etcd_component.status.output.recovery import describe_primaries
@@ -49,6 +50,8 @@ class _Outcome(NamedTuple):
     is_warning: bool
     lost: list[str]
     """The names of the scopes for which the update fails."""
+    doubtful: set[str]
+    """The names of the scopes whose keys show no loss."""
     advice: tuple[str, ...]
     """What to do for a Patroni that may not know the current members."""
     is_recovery: bool
@@ -132,6 +135,7 @@ def report(
                 text,
                 is_warning,
                 [] if patroni.is_recovery else lost,
+                find_doubtful(before, after),
                 tuple(filter(None, advice)),
                 is_recovery=names_primaries,
             )
@@ -168,5 +172,7 @@ def _compare_all(comparisons: _Comparisons, is_applied: bool) -> Iterator[str]:
     outcomes = sorted(for_each(lambda compare: compare(), comparisons))
     for each in sorted(outcomes, key=lambda each: each.is_recovery):
         each.show(fails=is_applied and bool(each.lost))
-    if lost := [name for each in outcomes for name in each.lost]:
-        yield describe_failure(lost)
+    lost = [name for each in outcomes for name in each.lost if name not in each.doubtful]
+    doubtful = [name for each in outcomes for name in each.lost if name in each.doubtful]
+    if lost or doubtful:
+        yield describe_failure(lost, doubtful)

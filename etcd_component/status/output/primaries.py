@@ -100,15 +100,42 @@ def _has_lost_primary(old: Scope, after: ScopesReading, stopped: Collection[str]
     return not has_primary(new) or bool(describe_change(old, new))
 
 
-def describe_failure(scopes: Sequence[str]) -> str:
-    """Return the error of an update during which these scopes have lost or changed the primary."""
+def find_doubtful(before: ScopesReading, after: ScopesReading) -> set[str]:
+    """Return the names of the scopes whose keys show no loss or change of the primary.
+
+    If `find_lost_primaries` names such a scope, a renewal is missing, and its primary may be slow.
+    """
+    pairs = ((old, after.scope(old.prefix) or Scope(old.prefix)) for old in before.scopes)
+    return {
+        old.name
+        for old, new in pairs
+        if after.is_stale or (has_primary(new) and not describe_change(old, new))
+    }
+
+
+def describe_failure(lost: Sequence[str], doubtful: Sequence[str] = ()) -> str:
+    """Return the error of an update during which scopes have, or may have, lost their primary."""
+    facts = []
+    if lost:
+        facts.append(
+            f"PostgreSQL has lost or changed its primary during this update, in {_scopes(lost)}."
+            " A switchover by hand looks the same."
+        )
+    if doubtful:
+        facts.append(
+            f"PostgreSQL may have lost its primary during this update, in {_scopes(doubtful)}:"
+            " Patroni was not seen to renew the leader's key."
+        )
     return Coded(
         "primary-not-kept",
-        "PostgreSQL has lost or changed its primary during this update, in {scopes}. The edit"
-        " itself is applied, so the next update passes. A switchover by hand looks the same. Fix:"
-        " run {etcd-cluster:status}, and follow its advice",
-        scopes=f"the {'scopes' if scopes[1:] else 'scope'} {some_of(scopes, MOST_SCOPES)}",
+        "{facts} The edit itself is applied, so the next update passes. Fix: run"
+        " {etcd-cluster:status}, and follow its advice",
+        facts=" ".join(facts),
     )
+
+
+def _scopes(names: Sequence[str]) -> str:
+    return f"the {'scopes' if names[1:] else 'scope'} {some_of(names, MOST_SCOPES)}"
 
 
 def describe_unproven(cluster: str, reason: str) -> str:
@@ -193,9 +220,14 @@ def _describe_trouble(old: Scope, new: Scope, stopped: Collection[str] | None) -
         )
     if not new.leading:
         return f"has lost its leader {old.leader}" if old.leading else "still has no leader"
-    if has_stopped:
-        return f"may have lost its primary: {new.leader} has not renewed the leader's key {when}"
-    return "" if has_primary(new) else f"has the leader {new.leader}, which is no running primary"
+    if not has_primary(new):
+        return f"has the leader {new.leader}, which is no running primary"
+    if not has_stopped:
+        return ""
+    silence = f"{new.leader} has not renewed the leader's key"
+    if old.leading and (change := describe_change(old, new)):
+        return f"{change}, and {silence}"
+    return f"may have lost its primary: {silence} {when}"
 
 
 def describe_change(old: Scope, new: Scope) -> str:

@@ -269,14 +269,15 @@ def test_a_deferred_update_is_repeated_once_if_its_advice_can_be_followed(on_cal
     assert on_call.database.write_file.called is ("etcd3" in text)
 
 
+@pytest.mark.parametrize("scopes", [(["main"], []), ([], ["main"])], ids=["lost", "doubtful"])
 @pytest.mark.parametrize(("excuse", "statuses"), [("a fault", [1, 0]), ("", [1])])
 def test_an_update_that_fails_for_the_primary_is_repeated_only_with_an_excuse(
-    on_call, excuse, statuses
+    on_call, excuse, statuses, scopes
 ):
     if excuse:
         on_call.database.history.excuse(excuse)
     site = mock.Mock(on_call=on_call)
-    site._up_once.side_effect = [Outcome(1, describe_failure(["main"])), Outcome(0, "")]
+    site._up_once.side_effect = [Outcome(1, describe_failure(*scopes)), Outcome(0, "")]
     assert Site.up(site).status == statuses[-1]
     assert site._up_once.call_count == len(statuses)
 

@@ -213,11 +213,11 @@ def shown(monkeypatch):
 def switch_over(monkeypatch):
     """Give a function that runs a program, and then its end around `delete`."""
 
-    def update(model=None, before=None, delete=lambda: None, **baseline):
+    def update(model=None, before=None, delete=lambda: None, after=None, **baseline):
         end, reading = UpdateEnd(), Future()
         reading.set_result(before or led_by("a"))
         monkeypatch.setattr(primaries.interceptor, "update_end", lambda: end)
-        monkeypatch.setattr(leaders, "read_again", lambda *_, **__: (led_by("b"), set()))
+        monkeypatch.setattr(leaders, "read_again", lambda *_, **__: after or (led_by("b"), set()))
 
         def program():
             patroni = PatroniBaseline(reading, (), lambda _: None, **baseline)
@@ -235,6 +235,21 @@ def test_a_changed_primary_fails_the_update_after_its_deletions(switch_over, sho
         switch_over(delete=lambda: deleted.append("a user"))
     assert deleted
     assert [each.code for each in shown] == [FAILS_WHEN_APPLIED]
+
+
+@pytest.mark.parametrize(
+    ("after", "words"),
+    [
+        ((led_by("a"), {"/pg/main/"}), "may have lost its primary"),
+        ((ScopesReading(is_stale=True), set()), "may have lost its primary"),
+        ((led_by("b"), {"/pg/main/"}), "has lost or changed its primary"),
+        ((ScopesReading(), {"/pg/main/"}), "has lost or changed its primary"),
+    ],
+    ids=["slow", "no quorum", "changed and slow", "no leader"],
+)
+def test_the_error_claims_a_loss_only_if_the_keys_show_it(switch_over, shown, after, words):
+    with pytest.raises(pulumi.RunError, match=f"PostgreSQL {words} during this update"):
+        switch_over(after=after)
 
 
 @pytest.mark.parametrize(

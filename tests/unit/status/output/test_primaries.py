@@ -160,9 +160,16 @@ def test_outdated_keys_prove_no_earlier_primary():
 def test_the_words_for_a_primary_that_was_not_kept():
     assert describe_failure(["main", "other"]) == (
         "PostgreSQL has lost or changed its primary during this update, in the scopes main and"
-        " other. The edit itself is applied, so the next update passes. A switchover by hand looks"
-        " the same. Fix: run `etcd-cluster status`, and follow its advice"
+        " other. A switchover by hand looks the same. The edit itself is applied, so the next"
+        " update passes. Fix: run `etcd-cluster status`, and follow its advice"
     )
+
+
+def test_a_change_of_the_primary_is_named_although_the_new_one_is_slow():
+    before, after = ScopesReading((scope(),)), ScopesReading((scope("b"),))
+    text, _ = compare_primaries("etcd", before, after, ["/main/"])
+    assert "has changed its primary from a to b, and b has not renewed" in text
+    assert "could not tell" not in text
 
 
 def test_an_update_after_an_outage_says_that_it_has_not_checked_a_declared_patroni():
