@@ -111,7 +111,7 @@ def all_obstacles(
     unasked = DeliveryReport(client.name, "it was not asked", has_answered=False)
     reports = dict.fromkeys(listed, unasked) | {**reports}
     scopes = scopes_of(client.kind, client.permission.key, reading)
-    keyless = _servers_without_key(client, reports, reading)
+    keyless = servers_without_key(client, reports, reading)
     found = [
         replace(each, prefixes=each.prefixes or _served_by(address, client, scopes))
         for address, report in reports.items()
@@ -220,7 +220,7 @@ def _served_by(address: str, client: Client, scopes: Sequence[Scope]) -> tuple[s
     return tuple(s.prefix for s in scopes if any(address in each.hosts for each in s.servers))
 
 
-def _servers_without_key(client: Client, reports: Reports, reading: ScopesReading) -> set[str]:
+def servers_without_key(client: Client, reports: Reports, reading: ScopesReading) -> set[str]:
     """Return the client's servers on which no Patroni that has a member key can run."""
     if client.kind != PATRONI:
         return {*reports}

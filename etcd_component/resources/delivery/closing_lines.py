@@ -7,6 +7,7 @@ rotation replaces a client's credentials, and stays open until its servers use t
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
+from functools import cache
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded, code_of
@@ -48,14 +49,24 @@ def describe_changes(done: Procedure) -> Iterator[str]:
 
 
 def next_steps(done: Procedure, plan: ClusterPlan) -> Iterator[Message]:
-    """Yield a note to start Patroni on the servers that have received their first files."""
+    """Yield a note to start Patroni on the servers that have received their first files.
+
+    Patroni's keys decide too, because a visit misses a Patroni in a container, or one that starts
+    right after it.
+    """
+    read_scopes = cache(done.site.read_scopes)
     for client in done.goal.plan.clients:
         reports, new = done.deployer.reports_of(client.name), new_servers(plan, client)
         written = _addresses(client, done.deployer.written)
         idle = [each for each in written if each in new and _is_ready_to_start(reports[each])]
-        if client.kind == PATRONI and idle:
-            text = f"Client {client.name}: now start Patroni on {some_of(idle)}"
-            text += ". If PostgreSQL already has data, begin with the primary." if idle[1:] else "."
+        if client.kind != PATRONI or not idle:
+            continue
+        keyless = verification.servers_without_key(client, reports, read_scopes())
+        scopes = verification.scopes_of(PATRONI, client.permission.key, read_scopes())
+        if idle := [each for each in idle if each in keyless]:
+            text = f"Client {client.name}: now start Patroni on {some_of(idle)}."
+            if idle[1:] and not (scopes and all(each.leading for each in scopes)):
+                text += " If PostgreSQL already has data, begin with the primary."
             yield Message(text, code="start-patroni", rank=Rank.NOTE, afterwards=text)
 
 

@@ -10,7 +10,7 @@ from etcd_component.model import Delivery
 from etcd_component.resources.delivery import closing_lines
 from etcd_component.resources.delivery.procedure import Procedure
 from etcd_component.resources.steps.held_access import PartlyReleasedError
-from etcd_component.shared.patroni.scope import ScopesReading
+from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import LOOK, DeliveryReport
 from etcd_component.ssh.diagnosis.failures import Kind, failure
 from etcd_component.ssh.errors import InspectionError
@@ -18,6 +18,7 @@ from tests.unit.helpers.clients.simulated_servers import (
     HOSTS,
     MAIN,
     PASSWORD,
+    PREFIX,
     PRIMARY,
     RENAME,
     REPLICA,
@@ -43,9 +44,13 @@ def warned(done):
     return "\n".join(map(str, closing_lines.warnings(done)))
 
 
-def next_steps(done, known, program_fields, error=""):
+def next_steps(done, known, program_fields, error="", members=()):
+    """`members` have a key, and the first leads. Without `program_fields`, no Patroni is found."""
+    scope = Scope(PREFIX, servers=members, leader=members[0].name if members else "")
+    done.site = replace(done.site, read_scopes=lambda: ScopesReading((scope,)))
     for place, report in done.deployer.reports.items():
-        programs = tuple(replace(each, **program_fields) for each in report.programs)
+        found = () if program_fields is None else report.programs
+        programs = tuple(replace(each, **program_fields) for each in found)
         done.deployer.reports[place] = replace(report, programs=programs, error=error)
     return [*map(str, closing_lines.next_steps(done, mock.Mock(**{"previous.deliveries": known})))]
 
@@ -424,6 +429,18 @@ def test_only_a_first_delivery_to_a_stopped_patroni_asks_for_its_start(fields, k
     assert [f"start Patroni on {PRIMARY} and {REPLICA}" in each for each in tasks] == [
         True
     ] * is_asked
+
+
+@pytest.mark.parametrize(
+    "fields", [None, {"is_running": False}], ids=["not found", "started since"]
+)
+@pytest.mark.parametrize(
+    ("advertised", "tasks"),
+    [(PRIMARY, [f"Client main: now start Patroni on {REPLICA}."]), ("container", [])],
+)
+def test_no_start_is_asked_where_patroni_may_already_lead(fields, advertised, tasks):
+    done, leader = World().update(certificate="a2"), Server(PRIMARY, hosts=(advertised,))
+    assert next_steps(done, {}, fields, members=(leader,)) == tasks
 
 
 @pytest.mark.parametrize(("kind", "error"), [("vip-manager", ""), ("patroni", "the disk is full")])
