@@ -1,4 +1,4 @@
-"""One update renews or replaces a CA, also after it has expired, and keeps the data."""
+"""One update renews a CA or certificates, also after they have expired, and keeps the data."""
 
 import hashlib
 import json
@@ -15,6 +15,7 @@ from tests.live.certificates import signers, with_copied_files
 from tests.live.conftest import inventory
 from tests.live.hosts import NAMES
 from tests.live.runs import rejection
+from tests.live.status import assert_status_is_healthy, read_status
 from tests.support.certificates.expiry import redated
 
 pytestmark = [pytest.mark.feature("certificates"), pytest.mark.slow]
@@ -76,6 +77,47 @@ def postdate(stack):
         pems = each["certPem"], redated(each["certPem"], key, age=-2, days=1800)
         text = text.replace(*(pem.replace("\n", r"\n") for pem in pems))
     stack.pulumi("stack", "import", stdin=text)
+
+
+def expire_during_outage(stack, lab):
+    """Stop all members, let each certificate but the CA's expire, and start them again."""
+    state = json.loads(stack.pulumi("stack", "export", "--show-secrets", keep=False).text)
+    outputs = [resource.get("outputs") or {} for resource in state["deployment"]["resources"]]
+    expired = {}
+    for output in (each for each in outputs if "caPrivateKeyPem" in each):
+        signed = reveal(output)
+        key = load_pem_private_key(signed["caPrivateKeyPem"].encode(), None)
+        expired[signed["certPem"]] = short = redated(signed["certPem"], key, hours=-1)
+        end = x509.load_pem_x509_certificate(short.encode()).not_valid_after_utc
+        output["validityEndTime"] = f"{end:%Y-%m-%dT%H:%M:%SZ}"
+    text = json.dumps(state)
+    for former, short in expired.items():
+        for newline in (r"\n", r"\\n"):
+            text = text.replace(former.replace("\n", newline), short.replace("\n", newline))
+    stack.pulumi("stack", "import", stdin=text)
+    for node in range(FIRST, FIRST + 3):
+        short = expired[shell(lab, node, f"cat {PKI}/server.crt") + "\n"]
+        shell(lab, node, f"systemctl stop etcd; cat >{PKI}/server.crt", stdin=short)
+    for node in range(FIRST, FIRST + 3):
+        shell(lab, node, "systemctl start --no-block etcd")
+
+
+def test_the_fix_renews_certificates_that_expired_during_an_outage(nodes, project, connect):
+    stack = project.stack(inventory(nodes, 3))
+    stack.up()
+    connect(stack)("put", "kept", "yes")
+    expire_during_outage(stack, nodes)
+
+    report = read_status(stack.patient)
+    assert report.findings >= {(name, "certificate-expired") for name in NAMES}, report.document
+    assert "peer port" not in str(report.document)
+    (update,) = report.cluster["fix"]
+    assert " up" in update["line"]
+    stack.action("up", "--yes")
+
+    connect(stack).assert_one_healthy_cluster(*NAMES)
+    assert connect(stack)("get", "kept", "--print-value-only") == "yes"
+    assert_status_is_healthy(stack)
 
 
 def test_certificates_from_a_clock_that_was_ahead_are_reissued(nodes, project, connect):

@@ -22,7 +22,7 @@ from etcd_component.shared.diagnosis.finding_type import (
     Trait,
 )
 from etcd_component.shared.members.gate import LAG
-from etcd_component.shared.pki.certificates import has_postdated_issuer, issuer_end
+from etcd_component.shared.pki.certificates import has_expired, has_postdated_issuer, issuer_end
 from etcd_component.shared.space.defrag import is_full, is_tight
 from etcd_component.shared.values.parsing import without_port
 from etcd_component.shared.values.times import DAY
@@ -167,7 +167,7 @@ def member_findings(view: ClusterView) -> Iterator[StatusFinding]:
         yield from _membership_findings(row, member)
         ssh_error = facts if isinstance(facts, str) else ""
         if not is_hidden_by_clock(row, view):
-            yield from _answer_findings(row, member, observation.agreed_time, rows, ssh_error)
+            yield from _answer_findings(row, member, view, ssh_error)
         yield from _health_findings(row, member, observation.agreed_time, rows)
         if isinstance(facts, str):
             yield not_inspected_finding(row, facts)
@@ -179,6 +179,8 @@ def member_findings(view: ClusterView) -> Iterator[StatusFinding]:
             # need a connection to etcd, and the update with a new CA restarts the member anyway.
             now = observation.agreed_time
             is_locked_out = _has_expired_ca(member, now) or _has_postdated_ca(member, now)
+            # A renewal starts no member, so an expired certificate only explains one that waits.
+            is_locked_out |= row.is_waiting and _has_expired_certificate(row, now)
             for finding in node_findings(row, member.version, member.files, facts, rows):
                 is_symptom = (
                     finding.kind == RemedyKind.REPAIR or not finding.steps or row.is_waiting
@@ -237,14 +239,33 @@ def _has_postdated_ca(member: DesiredMember, now: float) -> bool:
     return files is not None and has_postdated_issuer(files.certificate, files.ca, now)
 
 
+def _has_expired_certificate(row: Row, now: float) -> bool:
+    """Return whether a member that does not answer has an expired certificate.
+
+    The recorded date counts too. A member that has started without a quorum completes no handshake
+    with a client, and cannot get a quorum while its peers reject its certificate.
+    """
+    files = row.declared.files if row.declared else None
+    is_past_its_date = files is not None and has_expired(files.certificate, now)
+    return row.observed.expired or (bool(row.observed.error) and is_past_its_date)
+
+
 def _answer_findings(
-    row: Row, member: DesiredMember, now: float, rows: tuple[Row, ...], ssh_error: str
+    row: Row, member: DesiredMember, view: ClusterView, ssh_error: str
 ) -> Iterator[StatusFinding]:
-    status = row.observed
+    status, now, rows = row.observed, view.observation.agreed_time, view.rows
     is_kept = member.files is not None and member.files.is_kept
-    if is_kept and (status.expired or _has_expired_ca(member, now)):
+    # Without a sign that etcd runs, no certificate explains why it does not answer.
+    is_running = status.reached or row.is_waiting or bool(row.facts and row.facts.unit == "active")
+    is_expired = _has_expired_certificate(row, now)
+    # A cause is fixed first, but the update that renews a certificate needs every machine.
+    is_cause = is_expired and is_running and not any(each.may_be_gone for each in rows)
+    explains = (row.name,) if is_cause else ()
+    if is_kept and (is_expired or _has_expired_ca(member, now)):
         problem = "its certificate or its CA has expired"
-        yield StatusFinding(CERTIFICATE_EXPIRED, problem, _REPLACE_KEPT, row.name)
+        yield StatusFinding(
+            CERTIFICATE_EXPIRED, problem, _REPLACE_KEPT, row.name, explains=explains
+        )
     elif _has_expired_ca(member, now):
         problem = "its CA has expired, so it accepts no new connection"
         remedy = Remedy(
@@ -263,8 +284,13 @@ def _answer_findings(
             up=UP,
         )
         yield StatusFinding(CA_POSTDATED, problem, remedy, row.name)
-    elif status.expired:
+    elif is_expired:
+        if not is_running:
+            yield no_answer_finding(row, ssh_error, rows)
         problem = "its certificate has expired"
+        yield StatusFinding(CERTIFICATE_EXPIRED, problem, _RENEW, row.name, explains=explains)
+    elif status.error and is_running and has_expired(view.cluster.client_certificate, now):
+        problem = "the stack's client certificate has expired, so the member cannot be queried"
         yield StatusFinding(CERTIFICATE_EXPIRED, problem, _RENEW, row.name)
     elif status.error:
         yield no_answer_finding(row, ssh_error, rows)
