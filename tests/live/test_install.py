@@ -13,9 +13,12 @@ from dev.authority import dated, named, pem_of, unlocked
 from dev.clients.etcdctl import served_certificate
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from dev.lab.releases import VERSIONS
+from dev.lab.releases import PREVIOUS, VERSIONS
 from dev.nodes.inspection import FIRST, process, shell, traces
 from tests.live.conftest import Connect, inventory
+from tests.live.hosts import NAMES
+from tests.live.runs import words
+from tests.live.status import assert_status_is_healthy, read_status
 
 pytestmark = [pytest.mark.feature("install"), pytest.mark.slow]
 
@@ -54,16 +57,66 @@ def test_install_by_upload_works_through_sudo(
     assert process(nodes, FIRST) == before
 
 
-def test_preinstalled_etcd_is_used_and_never_removed(
-    nodes: Lab, project: Project, connect: Connect
-) -> None:
-    url = nodes.archive_url.format(version=VERSION, arch="amd64")
+def preinstall(lab: Lab, number: int, version: str) -> None:
+    url = lab.archive_url.format(version=version, arch="amd64")
     shell(
-        nodes,
-        FIRST,
+        lab,
+        number,
         f"curl -fsS {url} | tar -xzf - -C /usr/local/bin --no-same-owner --strip-components=1"
         " --wildcards '*/etcd' '*/etcdctl' '*/etcdutl'",
     )
+
+
+def follow_fix(lab: Lab, stack: Stack) -> list[str]:
+    """Take the steps of the status's Fix, and return their kinds."""
+    report = read_status(stack.patient)
+    for step in (steps := report.cluster["fix"]):
+        if step["kind"] == "manual":
+            version = re.findall(r"^install etcd ([\d.]+),", step["words"])[0]
+            preinstall(lab, FIRST + NAMES.index(step["instance"]), version)
+        elif step["kind"] == "edit":
+            assert not step["instance"], report.document
+            stack.edit(**{step["parameter"]: step["value"]})
+        else:
+            assert " up" in step["line"], report.document
+            stack.up()
+    return [step["kind"] for step in steps]
+
+
+@pytest.mark.parametrize("has_tried_repair", [False, True], ids=["restarted", "repair refused"])
+def test_the_fix_after_a_package_upgrade_of_a_preinstalled_etcd_works(
+    nodes: Lab, project: Project, connect: Connect, has_tried_repair: bool
+) -> None:
+    for number in range(FIRST, FIRST + 3):
+        preinstall(nodes, number, PREVIOUS)
+    stack = project.stack(inventory(nodes, 3, etcd_install="preinstalled", etcd_version=PREVIOUS))
+    stack.up()
+    connect(stack)("put", "kept", "yes")
+    preinstall(nodes, FIRST, VERSION)
+    if has_tried_repair:
+        config = stack.config
+        config["inventory"]["etcd"]["hosts"][nodes.address(0)]["etcd_repair"] = 1
+        stack.write(config)
+        assert f"this machine has etcd {VERSION}" in words(stack.up(check=False))
+    else:
+        shell(nodes, FIRST, "systemctl restart etcd")
+
+    assert follow_fix(nodes, stack) == ["manual", "manual", "edit", "command"]
+
+    assert_status_is_healthy(stack)
+    assert {each["version"] for each in read_status(stack).cluster["members"]} == {VERSION}
+    assert connect(stack)("get", "kept", "--print-value-only") == "yes"
+
+    # The stack cannot follow a package of an older minor version.
+    preinstall(nodes, FIRST + 1, PREVIOUS)
+    assert follow_fix(nodes, stack) == ["manual"]
+    assert_status_is_healthy(stack)
+
+
+def test_preinstalled_etcd_is_used_and_never_removed(
+    nodes: Lab, project: Project, connect: Connect
+) -> None:
+    preinstall(nodes, FIRST, VERSION)
     stack = project.stack(inventory(nodes, 1, etcd_install="preinstalled", etcd_version=VERSION))
     stack.up()
     connect(stack).assert_one_healthy_cluster("etcd-1")

@@ -99,6 +99,8 @@ class Condition(Flag):
     """A disk of the member is not mounted."""
     LOST_WRITES = auto()
     """The member has writes that the others lost, or crashes because another has such writes."""
+    REPLACED_PROGRAM = auto()
+    """The machine's own etcd, which the member uses, now has another version."""
     RESTORE = auto()
     """A restore has not finished."""
     HAND_BACK = auto()

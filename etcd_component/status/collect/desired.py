@@ -66,6 +66,8 @@ class Files:
     """The value of `etcd_rejoin` at the last update. A user raises it to make the member rejoin."""
     is_kept: bool = False
     """Whether the member has kept its certificate from before an adoption. No update renews it."""
+    is_preinstalled: bool = False
+    """Whether the member runs the machine's own etcd, which no update installs."""
     defrag: str = ""
     """The rule of `etcd_defrag` as JSON; empty without one."""
     missed_revocations: tuple[str, ...] = ()
@@ -461,6 +463,7 @@ def _files(record: ClusterRecord, applied: InstanceRecord) -> Files | None:
         applied.exporter_units,
         int(declared.rejoin),
         is_kept="server.crt" not in pki,
+        is_preinstalled=applied.binary is not None and applied.binary.method == "preinstalled",
         services=tuple(applied.services),
         hold=record.access.rotations.hold,
         defrag=rule_in(applied.defrag_settings),

@@ -28,6 +28,7 @@ from etcd_component.status.findings.members.lost_writes import lost_write_findin
 from etcd_component.status.findings.members.no_answer import limit_findings
 from etcd_component.status.findings.members.unrecorded import unrecorded_findings
 from etcd_component.status.findings.nodes.disconnects import disconnect_findings
+from etcd_component.status.findings.nodes.preinstalled import preinstalled_findings
 from etcd_component.status.findings.operations.restores import restore_findings
 from etcd_component.status.findings.operations.unfinished import (
     adoption_findings,
@@ -113,6 +114,7 @@ FINDERS: Mapping[FinderStage, tuple[Callable[..., Iterable[StatusFinding]], ...]
         cause_findings,
         lost_write_findings,
         member_findings,
+        preinstalled_findings,
         ca_expiry_findings,
         unrecorded_findings,
         disconnect_findings,

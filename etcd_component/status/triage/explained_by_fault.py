@@ -12,6 +12,7 @@ from etcd_component.shared.diagnosis.disks import DISK_ERRORS
 from etcd_component.shared.diagnosis.finding_type import Condition, Trait
 from etcd_component.status.findings.machines.mounts import advise_mounting_first
 from etcd_component.status.findings.members.lost_writes import crashed_leaders, members_ahead
+from etcd_component.status.findings.nodes.preinstalled import replaced_version
 from etcd_component.status.findings.nodes.units import UNIT_DOWN
 from etcd_component.status.results import ClusterView, RemedyKind, Row, StatusFinding
 
@@ -74,6 +75,16 @@ def hide_by_missing_mounts(view: ClusterView) -> Iterator[StatusFinding]:
                 finding, remedy=Remedy("{mount}", mount=advise_mounting_first(voters), then=rejoin)
             )
         else:
+            yield finding
+
+
+def hide_by_replaced_programs(view: ClusterView) -> Iterator[StatusFinding]:
+    """Omit the drift that another version of a preinstalled etcd explains."""
+    replaced = {row.name for row in view.rows if replaced_version(row)}
+    for finding in view.findings:
+        if not (
+            finding.member in replaced and Condition.REPLACED_PROGRAM in finding.type.hidden_by
+        ):
             yield finding
 
 

@@ -15,6 +15,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.collect.desired import DesiredCluster
 from etcd_component.status.findings.cluster.split_brain import steps_to_keep
 from etcd_component.status.findings.members.no_answer import NO_ANSWER, NOT_INSPECTED
+from etcd_component.status.findings.nodes.preinstalled import advise_one_version, replaced_version
 from etcd_component.status.results import RemedyKind, Report, StatusFinding
 from etcd_component.status.triage import least_destructive, patroni_refusals
 
@@ -36,7 +37,7 @@ def steps_of(report: Report) -> tuple[Step, ...]:
             min(problems, key=lambda each: _urgency(each, report)), problems
         )
         steps = least_destructive.with_restore_source(steps, report)
-        steps = [*_checks_before(steps, report), *steps]
+        steps = [*_checks_before(steps, report), *_version_steps_before(steps, report), *steps]
     elif other_ways := [each.alternative.steps for each in findings if each.alternative]:
         steps = list(other_ways[0])
     else:
@@ -146,6 +147,24 @@ def _checks_before(steps: Sequence[Step], report: Report) -> list[Step]:
         for step in each.own_steps
         if step not in steps
     )
+
+
+def _version_steps_before(steps: Sequence[Step], report: Report) -> list[Step]:
+    """Return what the update in `steps` needs, if it installs etcd on a node that would refuse.
+
+    A repair, a rejoin and a restore install etcd again, and an unfinished update may have to.
+    """
+    edits = [step for step in steps if isinstance(step, Edit)]
+    is_restore = any(edit.parameter == "etcd_restore" for edit in edits)
+    raised = {edit.instance for edit in edits if edit.parameter in {"etcd_repair", "etcd_rejoin"}}
+    for row in filter(replaced_version, report.rows):
+        member = row.declared
+        assert member is not None
+        is_unfinished = member.files is not None and not member.files.rolled_out
+        if UP in steps and (is_restore or row.name in raised or is_unfinished):
+            needed = advise_one_version(member.version, report.rows).steps
+            return [step for step in needed if step not in steps]
+    return []
 
 
 def _login_steps_before(steps: Sequence[Step], report: Report) -> list[Step]:

@@ -10,6 +10,7 @@ from etcd_component.status.triage.explained_by_fault import (
     hide_by_failed_probes,
     hide_by_lost_writes,
     hide_by_missing_mounts,
+    hide_by_replaced_programs,
 )
 from etcd_component.status.triage.explained_by_operation import (
     hide_by_pending_restarts,
@@ -35,6 +36,7 @@ def findings_of(view: ClusterView) -> tuple[StatusFinding, ...]:
             hide_by_lost_writes,
             hide_by_failed_disks,
             hide_by_missing_mounts,
+            hide_by_replaced_programs,
             hide_by_failed_probes,
             hide_by_pending_restarts,
             hide_by_restore,

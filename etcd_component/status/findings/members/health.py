@@ -112,7 +112,7 @@ VERSION_RUNNING = FindingType(
     Section.REPAIR,
     "etcd runs another version than it should.",
     traits=Trait.FIXED_BY_RESTART,
-    hidden_by=Condition.CHANGING_FILES,
+    hidden_by=Condition.CHANGING_FILES | Condition.REPLACED_PROGRAM,
 )
 RAFT_LAG = FindingType(
     "lag",

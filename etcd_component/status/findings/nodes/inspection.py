@@ -62,7 +62,7 @@ VERSION_LINKED = FindingType(
     "version-linked",
     Section.REPAIR,
     "Another version of etcd is installed, or its binary does not run.",
-    hidden_by=Condition.CHANGING_FILES | Condition.PENDING_RESTART,
+    hidden_by=Condition.CHANGING_FILES | Condition.PENDING_RESTART | Condition.REPLACED_PROGRAM,
     needs=("binary",),
 )
 NOT_FINISHED = FindingType(

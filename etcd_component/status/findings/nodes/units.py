@@ -56,7 +56,7 @@ RESTART_PENDING = FindingType(
     Section.REPAIR,
     "etcd runs with other files than those on disk.",
     traits=Trait.FIXED_BY_RESTART,
-    hidden_by=Condition.CHANGING_FILES | Condition.PENDING_RESTART,
+    hidden_by=Condition.CHANGING_FILES | Condition.PENDING_RESTART | Condition.REPLACED_PROGRAM,
 )
 UNIT_DISABLED = FindingType(
     "unit-disabled",
