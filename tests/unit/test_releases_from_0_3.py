@@ -96,7 +96,9 @@ def test_configuration_and_unit_are_the_same_so_that_no_voter_restarts(model, pr
 
 
 @pytest.mark.parametrize(
-    ("stored", "expected"), [("0.9", ["etcd-4"]), ("0.10", []), ("0.11", [])], indirect=["stored"]
+    ("stored", "expected"),
+    [("0.9", ["etcd-4"]), ("0.10", []), ("0.11", []), ("0.12", [])],
+    indirect=["stored"],
 )
 def test_a_learner_restarts_only_if_it_was_visible(model, previous, expected):
     assert reconfigured_members(model, previous) == expected
