@@ -90,6 +90,8 @@ class DatabaseServer:
 
     @property
     def streams(self) -> bool:
-        """Whether it runs as a standby that streams, or whose key cannot tell."""
+        """Whether it is a standby with a position, and streams as far as its key can tell."""
         key = self.live_key
-        return bool(key and key.is_running and not key.is_primary and key.is_streaming is not False)
+        if not (key and key.is_running and key.position):
+            return False
+        return not key.is_primary and key.is_streaming is not False

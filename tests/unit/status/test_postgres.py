@@ -31,7 +31,7 @@ __all__ = ["plain_certificates"]
 PRIMARY = Server(
     "db-1", True, version="4.1.5", timeline=3, hosts=("10.0.0.1",), lease_age=4, position=1
 )
-REPLICA = Server("db-2", version="4.1.5")
+REPLICA = Server("db-2", version="4.1.5", position=5)
 MAIN = Scope("/pg/main/", name="main", servers=(PRIMARY, REPLICA), leader="db-1", system_id="7")
 FRAGILE = ("4.1.1", "4.1.2", "4.0.8", "3.3.9")
 GONE = replace(MAIN, servers=(), leader="")

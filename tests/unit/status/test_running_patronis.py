@@ -27,7 +27,7 @@ from tests.unit.status.observations import plain_certificates, with_facts, with_
 __all__ = ["plain_certificates"]
 
 LEADER = Server("db-0", is_primary=True, lease_age=4, position=5)
-OWN = Server("db-1", hosts=(ADDRESS,))
+OWN = Server("db-1", hosts=(ADDRESS,), position=5)
 WITHOUT = Scope(PREFIX, name="main", servers=(LEADER,), leader="db-0", system_id="7")
 WITH = replace(WITHOUT, servers=(LEADER, OWN))
 GONE = replace(WITHOUT, servers=(), leader="")

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, Step, by_hand
+from etcd_component.shared.patroni.scope import Server
 from etcd_component.status.database_server import DatabaseServer
 from etcd_component.status.findings.postgres import steps
 from etcd_component.status.findings.postgres.gate import find_contradictions, find_proof
@@ -59,11 +60,12 @@ def _await_running_primary(servers: ScopeServers) -> Cure | None:
     """Handle a PostgreSQL that runs as a primary, whose Patroni would take the lock."""
     for each in servers.all:
         is_starting = each.is_standby is False and _state(each) in _STARTING
-        if not (each.runs_as_primary or is_starting):
-            continue
-        if contradictions := find_contradictions(servers, each):
-            return Cure(advise_on_stale_primary(servers, each), some_of(contradictions))
-        if not each.is_absent:
+        is_primary = each.runs_as_primary or is_starting
+        # A standby that has the lock promotes itself without an election.
+        is_promoting = each.place and each.name == servers.scope.leader
+        if (is_primary or is_promoting) and (signs := find_contradictions(servers, each)):
+            return Cure(advise_on_stale_primary(servers, each), some_of(signs))
+        if is_primary and not each.is_absent:
             return _wait(servers, f"{each.label} runs or starts as a primary")
     return None
 
@@ -75,13 +77,16 @@ def _recover_last_primary(servers: ScopeServers) -> Cure | None:
         return None
     cause = "" if servers.scope.leader else f"{name} led last"
     candidates = [last] if last else [each for each in servers.absent if not each.name]
-    if cure := _boot(servers, candidates):
+    if cure := _boot(servers, candidates) or _make_inspectable(candidates):
         return cure._replace(cause=", and ".join(filter(None, (cause, cure.cause))))
     if last and last.is_stopped:
         order = f"{name} has the latest commits, so start no other server until it leads"
         return _pass_gate(servers, last, steps.start_patroni(last), order)
     if last and last.live_key:
-        return _await_postgresql(servers, [last], cause) or _ask_again(servers)
+        # If it has long run and does not lead, Patroni may know of a successor that is absent.
+        may_lead_soon = servers.scope.leader or find_proof(servers, last).is_early
+        cure = _await_postgresql(servers, [last], cause)
+        return cure or (_ask_again(servers) if may_lead_soon else None)
     if servers.scope.leader or not servers.present or (last and last.program):
         return Cure(NO_REMEDY, cause)  # Patroni may run there, and be cut off from etcd.
     words = f"bring back {name} with its data, and start Patroni there"
@@ -93,16 +98,22 @@ def _recover_unknown_primary(servers: ScopeServers) -> Cure | None:
     present = [each for each in servers.present if each.has_data]
     # A replica may need WAL from the primary to finish its start, so that delays nothing.
     failing = [each for each in present if _state(each) not in _STARTING]
-    if cure := _await_postgresql(servers, failing) or _boot(servers, servers.absent):
+    if cure := _await_postgresql(servers, failing) or _make_inspectable(servers.absent):
         return cure
     stopped = [each for each in servers.absent if each.is_stopped]
-    cause = some_of(map(describe_absence, stopped))
+    cause = some_of(map(describe_absence, servers.absent))
     if len(stopped) == 1 and find_proof(servers, stopped[0]).holds:
         return _pass_gate(servers, stopped[0], steps.start_patroni(stopped[0]), cause)
-    if start := _pause_and_start(servers):
+    if start := _pause_and_bring_back(servers, servers.absent):
         cause += "; a pause keeps a lagging replica from winning by an earlier start"
         return Cure(steps.take(start), cause)
-    return _await_postgresql(servers, present) or (_ask_again(servers) if present else None)
+    if cure := _boot(servers, servers.absent) or _await_postgresql(servers, present):
+        return cure
+    # Patroni may never elect if the last primary, or the synchronous standby, has lost its data.
+    last = servers.last
+    has_lost_data = present != servers.present or (last and find_contradictions(servers, last))
+    cure = _promote_furthest_ahead(servers) if has_lost_data else None
+    return cure or (_ask_again(servers) if present else None)
 
 
 def _restart_last_primary(servers: ScopeServers) -> Cure | None:
@@ -125,22 +136,25 @@ def _compare_servers(servers: ScopeServers) -> Cure | None:
         return cure._replace(alternative=_go_on_without_proof(servers))
     if starts := _start_standbys(servers):
         return Cure(steps.take(starts), "only a running standby shows its position")
-    present = [each for each in servers.present if each.has_data]
-    # A paused Patroni has not even tried to start a stopped PostgreSQL.
-    tried = [each for each in present if _state(each) != "stopped" or not servers.scope.has_pause]
-    if cure := _await_postgresql(servers, tried):
+    if cure := _make_inspectable(servers.absent):
         return cure
-    best = _furthest_ahead(present)
-    if best and (cure := _pass_gate(servers, best, steps.failover(servers, best))):
+    present = [each for each in servers.present if each.has_data]
+    tried = [each for each in present if not _is_left_stopped(servers, each)]
+    if cure := _await_postgresql(servers, tried) or _promote_furthest_ahead(servers):
         return cure
     # Under a block alone all members run, so `patronictl list` is enough for the reader's choice.
     needs_help = servers.has_hosts or servers.scope.has_pause
-    return _leave_choice(servers, best) if present and needs_help else None
+    return _leave_choice(servers) if present and needs_help else None
 
 
-def _leave_choice(servers: ScopeServers, best: DatabaseServer | None) -> Cure:
+def _promote_furthest_ahead(servers: ScopeServers) -> Cure | None:
+    best = _furthest_ahead(servers.present)
+    return _pass_gate(servers, best, steps.failover(servers, best)) if best else None
+
+
+def _leave_choice(servers: ScopeServers) -> Cure:
     """Say what keeps the status from naming a leader, when no step can change that."""
-    if best:
+    if best := _furthest_ahead(servers.present):
         doubts = find_proof(servers, best).doubts or [f"{best.name} has the tag `nofailover`"]
     else:
         doubts = [*map(describe_absence, servers.absent)] or ["no server shows its position"]
@@ -188,7 +202,8 @@ def _go_on_without_proof(servers: ScopeServers) -> Remedy:
         is_near = not all(each.may_be_gone for each in servers.absent)
         commands = [] if is_near else _start_standbys(servers) or _fail_over(servers)
     else:
-        commands = _pause_and_start(servers) or _fail_over(servers)
+        stopped = [each for each in servers.absent if each.is_stopped]
+        commands = _pause_and_bring_back(servers, stopped) or _fail_over(servers)
     if not commands:
         return NO_REMEDY
     return Remedy(
@@ -217,21 +232,36 @@ def _furthest_ahead(candidates: Sequence[DatabaseServer]) -> DatabaseServer | No
     return max(ranks, key=lambda each: ranks[each], default=None)
 
 
-def _pause_and_start(servers: ScopeServers) -> list[Step]:
-    """Return the steps that start the stopped Patronis, of which none can then win an election."""
+def _pause_and_bring_back(servers: ScopeServers, absent: Sequence[DatabaseServer]) -> list[Step]:
+    """Return the steps that bring back these servers in a pause; none if that needs no pause.
+
+    It does if a returning server could win without the commits of one that the election leaves
+    out: one whose Patroni is stopped, or a last primary that runs and is not elected.
+    """
     # A Patroni without a key may be cut off from etcd, and still run the primary.
     if any(each.program and not each.is_stopped for each in servers.absent):
         return []
-    stopped = [each for each in servers.absent if steps.start_patroni(each)]
-    pause = steps.pause(servers, stopped[0]) if stopped else None
-    return [pause, *filter(None, map(steps.start_patroni, stopped))] if pause else []
+    left_out = [e for e in servers.all if steps.start_patroni(e) or (e.led_last and e.place)]
+    pause = steps.pause(servers, left_out[0]) if left_out else None
+    returns = steps.bring_back(sorted(absent, key=lambda each: not each.is_stopped))
+    return [pause, *returns] if pause and returns else []
 
 
 def _start_standbys(servers: ScopeServers) -> list[Step]:
     """Return the commands that start each stopped PostgreSQL of a paused scope as a standby."""
-    stopped = (e for e in servers.present if e.has_data and _state(e) == "stopped")
-    commands = (steps.start_as_standby(servers, each) for each in stopped)
-    return [*filter(None, commands)] if servers.scope.has_pause else []
+    stopped = (e for e in servers.present if e.has_data and _is_left_stopped(servers, e))
+    return [*filter(None, (steps.start_as_standby(servers, each) for each in stopped))]
+
+
+def _is_left_stopped(servers: ScopeServers, server: DatabaseServer) -> bool:
+    """Return whether a pause keeps Patroni from even trying to start its PostgreSQL.
+
+    Without the key `config`, each member follows its own copy of the setting.
+    """
+    is_paused = servers.scope.is_paused
+    if is_paused is None:
+        is_paused = bool(server.live_key and server.live_key.is_paused)
+    return is_paused and _state(server) == "stopped"
 
 
 def _bring_back(servers: ScopeServers) -> Cure | None:
@@ -239,6 +269,12 @@ def _bring_back(servers: ScopeServers) -> Cure | None:
     return (
         Cure(steps.take(found), some_of(map(describe_absence, servers.absent))) if found else None
     )
+
+
+def _make_inspectable(candidates: Sequence[DatabaseServer]) -> Cure | None:
+    hidden = [each for each in candidates if steps.make_inspectable(each)]
+    remedy = steps.take(map(steps.make_inspectable, hidden))
+    return Cure(remedy, some_of(map(describe_absence, hidden))) if hidden else None
 
 
 def _boot(servers: ScopeServers, candidates: Sequence[DatabaseServer]) -> Cure | None:
@@ -252,8 +288,8 @@ def _boot(servers: ScopeServers, candidates: Sequence[DatabaseServer]) -> Cure |
 def _await_postgresql(
     servers: ScopeServers, candidates: Sequence[DatabaseServer], cause: str = ""
 ) -> Cure | None:
-    """Return the cure for the first of these members whose PostgreSQL does not run."""
-    down = [each for each in candidates if each.live_key and not each.live_key.is_running]
+    """Return the cure for the first of these members whose PostgreSQL shows no position."""
+    down = [each for each in candidates if each.live_key and not _is_up(each.live_key)]
     if failing := [each for each in down if _state(each) not in _STARTING]:
         remedy = steps.take(map(steps.find_out_why, failing))
         return Cure(remedy, cause, _go_on_without_proof(servers))
@@ -269,6 +305,10 @@ def _ask_again(servers: ScopeServers) -> Cure:
 
 def _wait(servers: ScopeServers, cause: str) -> Cure:
     return Cure(steps.take([steps.wait(servers.scope.ttl)]), cause)
+
+
+def _is_up(member: Server) -> bool:
+    return member.is_running and bool(member.position)
 
 
 def _state(server: DatabaseServer) -> str:

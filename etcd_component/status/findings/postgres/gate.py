@@ -22,7 +22,7 @@ class Proof(NamedTuple):
     doubts: tuple[str, ...] = ()
     """A clause for each fact that contradicts it, or that is missing."""
     is_early: bool = False
-    """Whether the keys may be leftovers from before a start of etcd or of Patroni."""
+    """Whether the keys may be leftovers from before a start of etcd or Patroni, or a crash."""
 
     @property
     def holds(self) -> bool:
@@ -42,7 +42,8 @@ def find_proof(servers: ScopeServers, chosen: DatabaseServer) -> Proof:
     ttl = servers.scope.ttl
     uptimes = (each.program.uptime for each in witnesses if each.program)
     is_new = any(each is not None and each <= ttl for each in uptimes)
-    return Proof(tuple(doubts), is_new or not servers.view.has_served_for(ttl))
+    is_outdated = any(map(_has_just_stopped, witnesses))
+    return Proof(tuple(doubts), is_new or is_outdated or not servers.view.has_served_for(ttl))
 
 
 def find_contradictions(servers: ScopeServers, chosen: DatabaseServer) -> list[str]:
@@ -63,6 +64,12 @@ def find_contradictions(servers: ScopeServers, chosen: DatabaseServer) -> list[s
         elif _is_ahead(other, chosen):
             found.append(f"{other.label} is ahead of {chosen.label}")
     return found
+
+
+def _has_just_stopped(server: DatabaseServer) -> bool:
+    """Return whether its key shows a running PostgreSQL, and its data directory shows none."""
+    program = server.program
+    return bool(server.place and program and program.timeline and not program.has_postmaster)
 
 
 def _reached_timeline(servers: ScopeServers, chosen: DatabaseServer) -> int:

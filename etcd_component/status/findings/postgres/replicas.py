@@ -3,13 +3,13 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.database_servers import LOG
-from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, by_hand
+from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Step, by_hand
 from etcd_component.shared.diagnosis.finding_type import FindingType, Section, Severity, Urgency
 from etcd_component.shared.patroni.scope import Scope, Server
 from etcd_component.shared.values.sizes import format_size
 from etcd_component.status.database_server import DatabaseServer
 from etcd_component.status.findings.postgres import steps
-from etcd_component.status.findings.postgres.gate import find_contradictions
+from etcd_component.status.findings.postgres.gate import find_contradictions, find_proof
 from etcd_component.status.findings.postgres.leaders import find_working_leader
 from etcd_component.status.findings.postgres.pauses import resume_without_absent
 from etcd_component.status.findings.postgres.servers import ScopeServers, describe_absence
@@ -77,7 +77,8 @@ def _report_missing(
     scope = servers.scope
     names = some_of(each.label for each in missing)
     look = Manual(Action.LOOK, f"bring back Patroni on {names}; read {LOG}")
-    remedy = steps.take(steps.bring_back(missing) or [look])
+    starts = steps.bring_back(missing)
+    remedy = steps.take((_confirm_leader(servers, leader) or starts) if starts else [look])
     # Patroni would rewind the server to a stale leader, and under an alarm it cannot write its key.
     is_stale = find_contradictions(servers, leader)
     return StatusFinding(
@@ -87,6 +88,18 @@ def _report_missing(
         scope.name,
         alternative=resume_without_absent(servers, leader),
     )
+
+
+def _confirm_leader(servers: ScopeServers, leader: DatabaseServer) -> list[Step]:
+    """Return what must precede the start of another server; empty if the leader is certain.
+
+    The leader's key outlives its machine, and the started server could then win the election.
+    """
+    if servers.scope.has_pause:
+        return []
+    if step := steps.boot(leader) or steps.make_inspectable(leader):
+        return [step]
+    return [steps.wait(servers.scope.ttl)] if find_proof(servers, leader).is_early else []
 
 
 def _report_idle(idle: list[DatabaseServer], scope: Scope) -> StatusFinding:

@@ -34,8 +34,9 @@ def wait(seconds: int) -> Manual:
 
 
 def find_out_why(server: DatabaseServer) -> Manual:
-    """Return the step for a PostgreSQL that its Patroni does not get to run."""
-    words = f"find out why PostgreSQL does not start on {server.label}; read {LOG}"
+    """Return the step for a PostgreSQL that its Patroni cannot start or query."""
+    fails = "answer Patroni" if server.live_key and server.live_key.is_running else "start"
+    words = f"find out why PostgreSQL does not {fails} on {server.label}; read {LOG}"
     return Manual(Action.LOOK, words, server=server.address)
 
 
@@ -45,6 +46,17 @@ def boot(server: DatabaseServer) -> Manual | None:
         return None
     words = f"start the database server {server.address}"
     return Manual(Action.START_MACHINE, words, server=server.address)
+
+
+def make_inspectable(server: DatabaseServer) -> Manual | None:
+    """Return the step for a listed machine that answers, and shows no Patroni of the scope."""
+    if not server.answers or server.program:
+        return None
+    words = (
+        f"let the status inspect this scope's Patroni on {server.address}, or remove that machine"
+        " from `hosts` if it never had the scope's data"
+    )
+    return Manual(Action.LOOK, words, server=server.address)
 
 
 def start_patroni(server: DatabaseServer) -> Command | None:

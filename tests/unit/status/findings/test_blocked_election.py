@@ -18,12 +18,13 @@ MAIN = "/pg/main/"
 ONLY_BLOCK = {"status": '{"optime":9223372036854775807}'}
 BLOCKED = {**ONLY_BLOCK, "initialize": ""}
 REPLICA = {"api_url": "http://db-1:8008/patroni", "role": "replica", "state": "running"}
+REPLICA |= {"xlog_location": 5}
 WAITING = {**BLOCKED, "members/db-1": json.dumps(REPLICA)}
 EMPTY = {"api_url": "http://db-2:8008/patroni", "role": "uninitialized", "state": "stopped"}
 WITHOUT_DATA = {**BLOCKED, "members/db-2": json.dumps(EMPTY)}
 LEADING = {
     "leader": "db-1",
-    "members/db-1": json.dumps(REPLICA | {"role": "primary", "xlog_location": 5}),
+    "members/db-1": json.dumps(REPLICA | {"role": "primary"}),
 }
 FAILOVER = "patronictl failover --candidate NAME --force"
 

@@ -247,8 +247,7 @@ def test_no_stopped_replica_is_started_before_the_last_primary(status):
     nobody, pause = (None, None), SET_PAUSE
     assert fix(status(nobody, history("db-2"), (STOPPED, STOPPED))) == [(2, START)]
     assert fix(status(nobody, history("db-2"), (STOPPED, DEAD))) == [(2, "boot")]
-    found = status(nobody, {}, (STOPPED, DEAD)).postgres
-    assert (short(found.fix), short(found.alternative)) == ([(2, "boot")], [(1, pause), (1, START)])
+    assert fix(status(nobody, {}, (STOPPED, DEAD))) == [(1, pause), (1, START), (2, "boot")]
     assert fix(status(nobody, {}, (STOPPED, UP))) == []
     assert fix(status(nobody, history("db-9"), (STOPPED, STOPPED))) == []
     lagging = (None, None, replica(LIMIT + 1))
@@ -294,7 +293,7 @@ def beside_a_former_primary(status, timeline, **servers):
     return status(
         members,
         keys | history("db-2"),
-        on_disk={1: {"timeline": timeline}, 2: {"timeline": 2}},
+        on_disk={1: {"timeline": timeline}, 2: {"timeline": 2, "has_postmaster": True}},
         **servers,
     )
 

@@ -74,7 +74,7 @@ def test_a_last_primary_from_an_older_snapshot_starts_only_as_a_standby(status):
     on_disk = {1: disk(3, is_standby=False), 2: disk(5, is_standby=True)}
     assert fix(status((DEMOTED, DOWN), keys, on_disk=on_disk)) == [as_standby(1), restart(2)]
     members = replica(timeline=3), replica(64, timeline=5)
-    on_disk[1] = disk(3, is_standby=True)
+    on_disk = {n: disk(tl, is_standby=True, has_postmaster=True) for n, tl in ((1, 3), (2, 5))}
     assert fix(status(members, keys, on_disk=on_disk)) == [failover(2)]
 
 
