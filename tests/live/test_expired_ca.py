@@ -108,7 +108,7 @@ def test_the_fix_renews_certificates_that_expired_during_an_outage(nodes, projec
     connect(stack)("put", "kept", "yes")
     expire_during_outage(stack, nodes)
 
-    report = read_status(stack.patient)
+    report = read_status(stack)  # A patient one would wait minutes for the silent client ports.
     assert report.findings >= {(name, "certificate-expired") for name in NAMES}, report.document
     assert "peer port" not in str(report.document)
     (update,) = report.cluster["fix"]

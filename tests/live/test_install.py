@@ -70,7 +70,9 @@ def preinstall(lab: Lab, number: int, version: str) -> None:
 def follow_fix(lab: Lab, stack: Stack) -> list[str]:
     """Take the steps of the status's Fix, and return their kinds."""
     report = read_status(stack.patient)
-    for step in (steps := report.cluster["fix"]):
+    # A recorded refusal is quoted too, to be corrected "unless you have already".
+    steps = [each for each in report.cluster["fix"] if "have already" not in each.get("words", "")]
+    for step in steps:
         if step["kind"] == "manual":
             version = re.findall(r"^install etcd ([\d.]+),", step["words"])[0]
             preinstall(lab, FIRST + NAMES.index(step["instance"]), version)
