@@ -124,6 +124,8 @@ class PatroniView:
     """The voters that do not serve. If `lacks_quorum`, only those that do not run."""
     lacks_quorum: bool = False
     """Whether the keys could not be read, and no voter was found to have a quorum."""
+    has_healthy_voter: bool = False
+    """Whether the keys could not be read, although a voter says that it has a quorum."""
     is_leaderless: bool = False
     """Whether a voter was reached, and each such voter says that it has no quorum."""
     raises_quota: bool = False
@@ -139,6 +141,11 @@ class PatroniView:
     def is_unread(self) -> bool:
         """Whether the current keys could not be read. `reading` may have former ones."""
         return not self.reading.is_current
+
+    @property
+    def has_quorum(self) -> bool:
+        """Whether a quorum was seen to serve. If that is unknown, `lacks_quorum` is false too."""
+        return not self.is_unread or self.has_healthy_voter
 
     @property
     def write_obstacle(self) -> str:

@@ -54,6 +54,7 @@ def explain_failure(
         alarms=alarms,
         down=frozenset(voters.keys() - running - unknown),
         lacks_quorum=lack_quorum(voters, lost),
+        has_healthy_voter=has_quorum,
         is_leaderless=bool(answering) and not (has_quorum or rejects_stack),
         lacks_certificate=rejects_stack and not has_quorum,
     )

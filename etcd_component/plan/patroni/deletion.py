@@ -15,11 +15,6 @@ from etcd_component.plan.types import StackPlan
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.records.cluster import ClusterRecord
 
-_HALF_BUILT = frozenset({Operation.CREATE, Operation.DESTROY, Operation.SHRINK})
-"""The operations that may themselves be why the keys cannot be read.
-
-An update that has begun to delete a cluster leaves the traces of a shrink.
-"""
 _PAUSE_OR_STOP = (
     "first pause Patroni with `patronictl pause --wait`, or stop it and let its keys expire; to"
     " move it, see `etcd-cluster help move-patroni`"
@@ -39,9 +34,7 @@ def find_objection(
     record: ClusterRecord, seen: PatroniView, accepted: Collection[str]
 ) -> Objection | None:
     """Return why the cluster must not be deleted now, or None if it may be."""
-    if seen.is_unread and record.under_way & _HALF_BUILT:
-        return None
-    harmed = judge.harmed_by_deletion(seen, unread_keys.recorded_prefixes(record))
+    harmed = judge.harmed_by_deletion(seen, unread_keys.recorded_prefixes(record), record.under_way)
     if not (scopes := judge.protected(harmed, accepted)):
         return None
     if seen.is_unread:

@@ -10,6 +10,7 @@ from collections.abc import Collection, Iterable
 from enum import Enum, auto
 
 from etcd_component.plan.observations import PatroniView
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
 
 
@@ -93,14 +94,23 @@ def are_all_paused(reading: ScopesReading) -> bool:
     return bool(scopes) and not reading.doubt and all(map(is_paused, scopes))
 
 
-def harmed_by_deletion(seen: PatroniView, declared: Iterable[str]) -> list[Scope]:
+def harmed_by_deletion(
+    seen: PatroniView, declared: Iterable[str], under_way: Collection[Operation]
+) -> list[Scope]:
     """Return the scopes that may suffer from a cluster's deletion, including the accepted ones.
 
     A cluster that is seen to have no quorum serves no Patroni any more. Voters that are out of
     reach do not count here, because the deletion cannot reach them either.
+
+    A begun destroy may have deleted the means to ask the voters, so unread keys then count only if
+    a quorum is seen to serve. An unfinished create has given no `declared` client a login yet.
     """
     if seen.lacks_quorum or seen.is_leaderless:
         return []
+    if Operation.DESTROY in under_way and not seen.has_quorum:
+        return []
+    if Operation.CREATE in under_way:
+        declared = ()
     return unread(seen.reading, declared) or harmed(Harm.OPEN_GAP, seen.reading)
 
 
