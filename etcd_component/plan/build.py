@@ -22,7 +22,6 @@ from etcd_component.plan.adoption import adopted_cluster
 from etcd_component.plan.delivery import rotations
 from etcd_component.plan.destroy import unfinished_destroy
 from etcd_component.plan.members import bootstrap, hidden_learners, membership
-from etcd_component.plan.patroni import departures
 from etcd_component.plan.pki import (
     ca_renewal,
     ca_rotation,
@@ -110,7 +109,6 @@ def _plan_cluster(
         operations=tuple(operations.list_requested(plan)),
         client_needs=tuple(client_needs.build_plan(plan)),
         trust_change=trust_change.build_plan(plan),
-        departures=tuple(departures.find_all(plan)),
         reads_clock=_reads_clock(plan),
     )
     return replace(plan, disconnects=disconnects.build_plan(plan))

@@ -8,13 +8,13 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from etcd_component.model import Instance, Login, Node
+from etcd_component.plan.patroni.wait_types import Wait
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.shared.access.permissions import RangePermission
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import DeliveryReport
-from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.ssh.connections.probe import Answer
 from etcd_component.ssh.diagnosis.failures import Failure
 from etcd_component.ssh.sudo.sudo_listing import Account, SudoSettings
@@ -218,12 +218,8 @@ class Observations:
     """
     before_replacement: Mapping[str, Sequence[ObservedMember]] = field(default_factory=dict)
     """The members that etcd lists, for each cluster in which Pulumi replaces a member."""
-    endpoints: Mapping[str, Mapping[str, Endpoint]] = field(default_factory=dict)
-    """The answers of the members that Patroni must know when others stop, by cluster and name.
-
-    A preview predicts from them how long the update waits for Patroni. An update leaves this field
-    empty.
-    """
+    waits: Mapping[str, Sequence[Wait]] = field(default_factory=dict)
+    """The waits for Patroni that a preview predicts, by cluster. An update leaves this empty."""
     clocks: Mapping[str, int] = field(default_factory=dict)
     """The time on each node, by instance, if the CA seems to be expired or not yet valid."""
     machines: Mapping[HostingMachine, Answer] = field(default_factory=dict)

@@ -22,7 +22,6 @@ from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan.access.types import AccessPlan, ClientNeed, DisconnectPlan
 from etcd_component.plan.delivery.types import Deferral, DeliveryPlan
 from etcd_component.plan.observations import Observations
-from etcd_component.plan.patroni.types import Departure
 from etcd_component.plan.pki.types import PkiPlan, TrustChange
 from etcd_component.plan.run_context import RunContext
 from etcd_component.plan.settings.types import BackupFirstPlan, SettingsPlan, TimersPlan, ZonesPlan
@@ -389,7 +388,6 @@ class ClusterPlan:
     client_needs: tuple[ClientNeed, ...] = ()
     disconnects: DisconnectPlan = field(default_factory=DisconnectPlan)
     trust_change: TrustChange = field(default_factory=TrustChange)
-    departures: tuple[Departure, ...] = ()
     reads_clock: bool = False
     """A step needs the present time of the machine that runs Pulumi."""
     hides_learners_first: bool = False

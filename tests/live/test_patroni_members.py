@@ -10,6 +10,7 @@ from dev.clients.patroni import SHORT_TIMES
 from dev.clients.scopes import live_scopes
 from dev.nodes.inspection import FIRST, processes
 from tests.live.conftest import inventory
+from tests.live.hosts import write_hosts
 from tests.live.patroni_operator import UNTOUCHED
 from tests.live.patroni_pair import CLIENTS, install_client_files, pair, same_primary
 from tests.live.runbooks import in_project
@@ -127,3 +128,20 @@ def test_a_new_port_is_unknown_to_patroni_and_a_founder_is_known(nodes, project,
         assert "the removal of etcd-2 and etcd-3 waits" in words(stack.preview())
         declare(stack, nodes, 2, 3)
         assert "may not know" not in words(stack.up())
+
+
+def test_a_restart_a_rejoin_and_defrag_wait_after_the_others_got_new_ports(nodes, project, connect):
+    stack = project.running(inventory(nodes, 3))
+    with live_scopes(connect(stack).access(), 1):
+        ports = {1: {}, 2: {"etcd_port": 2389}, 3: {"etcd_port": 2389}}
+        write_hosts(stack, nodes, ports)
+        assert " waits " not in words(stack.up())
+        before = processes(nodes, 3)
+
+        printed = in_project(stack, "timeout -s INT 20 etcd-cluster defrag || true")
+        assert "before the defragmentation of etcd-1, until" in " ".join(printed.split())
+        write_hosts(stack, nodes, ports, etcd_snapshot_count=20000)
+        assert "the restart of etcd-1 waits" in words(stack.preview())
+        write_hosts(stack, nodes, ports | {1: {"etcd_rejoin": 1}})
+        interrupt_the_wait(stack, "the rejoin of etcd-1")
+        assert processes(nodes, 3) == before

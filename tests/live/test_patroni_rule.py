@@ -20,6 +20,7 @@ from tests.live.patroni_pair import (
     start_with_hosts,
 )
 from tests.live.runs import assert_refused, up, words
+from tests.live.status import read_status
 
 __all__ = ["pair"]
 
@@ -128,6 +129,57 @@ def test_defrag_and_destroy_stop_at_unread_keys_until_the_stack_file_accepts(
         assert processes(nodes, 3) == before
         stack.edit(etcd_accept_demotion=["pg-0"])
         assert stack.attempt(*destroy).status == 0
+
+
+def under_way(stack):
+    return read_status(stack).cluster["under_way"]
+
+
+def kill_destroy_when(stack, output):
+    with stack.started("destroy", "--yes", "--skip-preview") as started:
+        assert started.read_until(lambda text: output in text), started.text
+        started.kill()
+    stack.recover()
+
+
+@pytest.mark.slow
+def test_an_interrupted_removal_excuses_no_destroy_and_a_begun_one_has_a_way_out(
+    nodes, project, connect
+):
+    stack = project.running(inventory(nodes, 3, etcd_safeguard=False))
+    destroy = ("destroy", "--yes", "--skip-preview")
+    etcdctl = connect(stack)
+    with live_scopes(etcdctl.access(), 1):
+        write_hosts(stack, nodes, {1: {}, 2: {}}, etcd_safeguard=False)
+        stack.kill_up_when("etcd-3-member deleted")
+        assert under_way(stack) == ["shrink"]
+        change_root_password_by_hand(etcdctl)
+        before = processes(nodes, 2)
+        assert_refused(stack.attempt(*destroy), f"pg-0 may still use the cluster, and {UNREAD}")
+
+        kill_destroy_when(stack, "etcd-1-member deleted")
+        assert under_way(stack) == ["destroy"]
+        assert_refused(stack.attempt(*destroy), f"pg-0 may still use the cluster, and {UNREAD}")
+        assert processes(nodes, 2) == before
+        stack.edit(etcd_accept_demotion=["pg-0"])
+        assert stack.attempt(*destroy).status == 0
+
+
+@pytest.mark.slow
+def test_a_failed_create_and_a_destroy_that_has_stopped_the_members_need_no_acceptance(
+    nodes, project
+):
+    clients = {"pg": {"kind": "patroni", "prefix": "/service/pg-0/"}}
+    stack = project.stack(inventory(nodes, 3, etcd_clients=clients, etcd_safeguard=False))
+    destroy = ("destroy", "--yes", "--skip-preview")
+    stack.kill_up_when("-member created")
+    assert under_way(stack) == ["create"]
+    assert stack.attempt(*destroy).status == 0
+
+    stack.up()
+    kill_destroy_when(stack, "-node deleted")
+    assert under_way(stack) == ["destroy"]
+    assert stack.attempt(*destroy).status == 0
 
 
 @pytest.mark.slow

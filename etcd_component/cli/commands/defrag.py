@@ -25,6 +25,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.plan.delivery.reachability_problems import advise_on_pause
 from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.patroni.judge import Harm
+from etcd_component.plan.patroni.wait_types import Wait
 from etcd_component.remote_agent import calls
 from etcd_component.remote_agent.calls import Agent, CallAnswer, CallError
 from etcd_component.render.defrag import needs_restarts
@@ -64,6 +65,13 @@ def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None
         errors += sweep.errors
     if errors:
         raise ReportedError(join("\n", errors))
+
+
+def _wait_with_progress(wait: Wait) -> None:
+    terminal.show(Text("{text}. {advice}", text=wait.text, advice=wait.advice))
+    for line, seconds in wait.intervals:
+        terminal.show(line)
+        time.sleep(seconds)
 
 
 @dataclass(frozen=True)
@@ -223,24 +231,23 @@ class _Sweep:
         If Patroni may know no other voter yet, wait until it does, and check again.
         """
         found = self._patroni.assess(voter, survey.members)
-        if found.dangers and survey.has_alarm:
+        if found.reasons and survey.has_alarm:
             # Disarming NOSPACE may bring writes back without stopping a voter, so try that first.
             self._try_to_disarm(voter)
             if not (survey := self._survey()).has_alarm:
                 found = self._patroni.assess(voter, survey.members)
-        may_wait = not (found.dangers or survey.has_alarm)
+        may_wait = not (found.reasons or survey.has_alarm)
         if may_wait and (wait := self._patroni.find_wait(found, self._agent)):
-            terminal.show(Text("{text}. {advice}", text=wait.text, advice=wait.advice))
-            time.sleep(wait.seconds)
+            _wait_with_progress(wait)
             survey = self._survey()
             found = self._patroni.assess(voter, survey.members)
-        if found.dangers and not survey.has_alarm:
+        if found.reasons and not survey.has_alarm:
             raise ReportedError(self._describe_refusal(voter, found))
-        for danger in found.dangers:
+        for reason in found.reasons:
             self._warn_once(
                 Text(
                     "the cure for NOSPACE goes on, although it endangers Patroni: {cause}",
-                    cause=danger.cause,
+                    cause=reason.cause,
                 )
             )
         if found.unseen:
@@ -250,10 +257,10 @@ class _Sweep:
             )
 
     def _describe_refusal(self, voter: DesiredMember, found: Assessment) -> str:
-        dangers = found.dangers
-        fixes = join("; ", dict.fromkeys(each.fix for each in dangers))
-        scopes = sorted({scope.name for each in dangers for scope in each.scopes})
-        is_brief = all(each.harm is Harm.BRIEF_GAP for each in dangers)
+        reasons = found.reasons
+        fixes = join("; ", dict.fromkeys(each.fix for each in reasons))
+        scopes = sorted({scope.name for each in reasons for scope in each.scopes})
+        is_brief = all(each.harm is Harm.BRIEF_GAP for each in reasons)
         others = [
             *advise_on_pause(found.write_obstacle, is_brief=is_brief),
             Text(
@@ -265,7 +272,7 @@ class _Sweep:
             "defrag-cuts-off-patroni",
             "{name} is not defragmented, because {causes}. Fix: {fix}. {others}",
             name=voter.name,
-            causes=join(", and ", (each.cause for each in dangers)),
+            causes=join(", and ", (each.cause for each in reasons)),
             fix=Remedy("{fixes}. Then run {defrag}", fixes=fixes, defrag=DEFRAG),
             others=join(". ", others),
         )

@@ -1,7 +1,7 @@
 """The check that each running Patroni can use etcd while `defrag` pauses or restarts a voter.
 
-It applies the rule of an update, with the plan's decisions. Unlike an update, it corrects nothing
-on the database servers.
+It takes the dangers and the waits from `plan.patroni.dangers`, as an update does. Unlike an update,
+it corrects nothing on the database servers.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -12,7 +12,6 @@ from etcd_component.advice.database_servers import BEFORE_RESTART
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
 from etcd_component.cli.stack import Stack
-from etcd_component.etcd_api.quorum import can_spare_one
 from etcd_component.etcd_api.versions import defragments_unsafely
 from etcd_component.observe.clients.known_members import ask_agents
 from etcd_component.plan.delivery import reachability, reachability_problems
@@ -26,12 +25,13 @@ from etcd_component.plan.delivery.login_verdicts import (
     unlisted_address,
     unmatched_hosts,
 )
-from etcd_component.plan.delivery.reachability_types import Interruption, Obstacle, Reachability
+from etcd_component.plan.delivery.reachability_types import Obstacle, Reachability
 from etcd_component.plan.observations import LoginsView, PatroniView
-from etcd_component.plan.patroni import judge, known_members
-from etcd_component.plan.patroni.departures import VoterHistory
+from etcd_component.plan.patroni import dangers, judge, known_members
+from etcd_component.plan.patroni.departures import recorded_history
 from etcd_component.plan.patroni.judge import Harm
-from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
+from etcd_component.plan.patroni.types import Departure, DepartureKind
+from etcd_component.plan.patroni.wait_types import Wait
 from etcd_component.remote_agent.calls import Agent
 from etcd_component.render.defrag import needs_restarts
 from etcd_component.shared.observation.member import ObservedMember
@@ -50,8 +50,8 @@ _FOLLOW_STATUS = by_hand(Action.LOOK, Text("follow {etcd-cluster:status}"))
 
 
 @dataclass(frozen=True)
-class Danger:
-    """A way in which the defragmentation of a voter may cut Patroni off."""
+class RefusalReason:
+    """A danger of the defragmentation of a voter, in words."""
 
     cause: str
     """The clause that follows "because"."""
@@ -65,7 +65,7 @@ class Danger:
 class Assessment:
     """What the defragmentation of one voter means for Patroni."""
 
-    dangers: Sequence[Danger] = ()
+    reasons: Sequence[RefusalReason] = ()
     unseen: Sequence[str] = ()
     """The Patronis whose login no check can try, as on a server outside `hosts`."""
     write_obstacle: str = ""
@@ -85,7 +85,7 @@ class PatroniCheck:
     def __init__(self, stack: Stack, cluster: DesiredCluster, record: ClusterRecord) -> None:
         """Prepare the checks. `record` is what the last update has stored of the cluster."""
         self._stack, self._cluster, self.accepted = stack, cluster, record.accept_demotion
-        self._history = VoterHistory.of_record(record)
+        self._history = recorded_history(record)
         self._is_unused = False
         self._declared = [*cluster.patroni_clients.values()]
         self._scopes: tuple[Scope, ...] = ()
@@ -97,34 +97,37 @@ class PatroniCheck:
         if self._is_unused:
             return Assessment()
         keys = self._read_keys(has_learner=not all(each.is_voter for each in members))
-        reading, step = keys.reading, Interruption(DepartureKind.DEFRAGMENTATION, (voter.name,))
-        self._scopes = reading.scopes or self._scopes
+        self._scopes = keys.reading.scopes or self._scopes
         self._is_unused = not (self._declared or self._scopes or keys.is_unread)
-        if keys.is_unread:
-            return Assessment([*self._find_unread(reading)], (), keys.write_obstacle)
-        reading = replace(reading, scopes=tuple(judge.protected(reading.scopes, self.accepted)))
-        restarts = self._may_restart(voter, reading)
         voters = self._serving_voters(members)
+        step = Departure.among(
+            dict.fromkeys(voters), DepartureKind.DEFRAGMENTATION, [voter.name], self._history
+        )
+        work = dangers.Work([step], sum(each.is_voter for each in members))
+        if keys.is_unread:
+            view = LoginsView(self._with_former_scopes(keys.reading))
+            facts = dangers.PatroniFacts(view.reading, self._declared)
+            return Assessment(self._find_reasons(work, facts, view), (), keys.write_obstacle)
+        protected = judge.protected(keys.reading.scopes, self.accepted)
+        reading = replace(keys.reading, scopes=tuple(protected))
+        restarts = self._may_restart(voter, reading)
         view = self._ask_servers(reading, voters, tries_logins=restarts)
         seen = reachability.from_probes(view, voters)
-        unproved = [
-            e for e in judge_patronis(view, "/") if restarts and e.verdict is not Verdict.SAFE
-        ]
-        unseen = [each for each in unproved if _is_out_of_sight(each, seen)]
-        dangers = [
-            *(_describe_login(each, view) for each in unproved if each not in unseen),
-            *_find_missing_spare(reading, members),
-            *_find_learners(reading, keys.learners),
-            *_find_last_voter(seen, step),
-        ]
+        patronis = judge_patronis(view, "/") if restarts else []
+        unseen = [each for each in patronis if _is_out_of_sight(each, seen)]
+        in_sight = [each for each in patronis if each not in unseen]
+        facts = dangers.PatroniFacts(reading, self._declared, keys.learners, in_sight, seen)
         exposed = known_members.exposed_scopes(
             keys.reading, self._declared, self.accepted, serves_pigsty=self._cluster.serves_pigsty
         )
-        departure = self._history.departure(step.change, step.voters, dict.fromkeys(voters))
-        departures = [*reachability.behind_firewalls(departure, seen)]
-        if exposed and self._history.may_need_wait(departure):
-            departures.append(departure)
-        return Assessment(dangers, [*map(_name, unseen)], keys.write_obstacle, departures, exposed)
+        awaited = dangers.find_awaited(work, facts, self.accepted)
+        return Assessment(
+            self._find_reasons(work, facts, view),
+            [*map(_name, unseen)],
+            keys.write_obstacle,
+            [each for each in awaited if known_members.concerned_scopes(each, exposed)],
+            exposed,
+        )
 
     def find_wait(
         self, found: Assessment, agent_of: Callable[[DesiredMember], Agent]
@@ -167,14 +170,16 @@ class PatroniCheck:
             visible = reader.query_visible_learners() if has_learner else ()
             return replace(keys, alarms=reader.alarms(), learners=visible)
 
-    def _find_unread(self, reading: ScopesReading) -> Iterator[Danger]:
+    def _with_former_scopes(self, reading: ScopesReading) -> ScopesReading:
+        """Return a failed reading with the scopes that were last seen, or else are on the disks."""
         stored = not self._scopes and stored_scopes.read_from(self._cluster, self._cluster.members)
-        former = replace(reading, scopes=stored.scopes if stored else self._scopes)
-        if exposed := judge.protected(judge.unread(former, self._declared), self.accepted):
-            cause = Coded(
-                "defrag-keys-unread", "Patroni's keys cannot be read ({doubt})", doubt=reading.doubt
-            )
-            yield Danger(cause, _FOLLOW_STATUS, exposed, Harm.LOSS)
+        return replace(reading, scopes=stored.scopes if stored else self._scopes)
+
+    def _find_reasons(
+        self, work: dangers.Work, facts: dangers.PatroniFacts, view: LoginsView
+    ) -> list[RefusalReason]:
+        found = dangers.protected(dangers.find(work, facts), self.accepted)
+        return [reason for each in found for reason in _describe(each, view)]
 
     def _may_restart(self, member: DesiredMember, reading: ScopesReading) -> bool:
         """Return whether the node may restart the member, which ends Patroni's auth token.
@@ -254,7 +259,40 @@ def _is_out_of_sight(patroni: Patroni, seen: Reachability) -> bool:
     return True
 
 
-def _describe_login(patroni: Patroni, view: LoginsView) -> Danger:
+def _describe(danger: dangers.Danger, view: LoginsView) -> list[RefusalReason]:
+    match danger:
+        case dangers.UnreadKeys(exposed):
+            doubt = view.reading.doubt
+            cause = Coded(
+                "defrag-keys-unread", "Patroni's keys cannot be read ({doubt})", doubt=doubt
+            )
+            return [RefusalReason(cause, _FOLLOW_STATUS, exposed, Harm.LOSS)]
+        case dangers.FailingLogins() | dangers.SilentServers():
+            return [_describe_login(each, view) for each in danger.patronis]
+        case dangers.Outage(exposed):
+            cause = Coded(
+                "defrag-without-spare-voter",
+                "etcd has no voter to spare, so Patroni in {scopes} would be cut off meanwhile",
+                scopes=join_words(each.name for each in exposed),
+            )
+            fix = by_hand(Action.OTHER, "grow the cluster to three voters")
+            return [RefusalReason(cause, fix, exposed, Harm.BRIEF_GAP)]
+        case dangers.VisibleLearner(exposed, learner):
+            cause = Coded(
+                "defrag-beside-visible-learner",
+                "Patroni may then pick the learner {name}. {consequence}",
+                name=learner.name,
+                consequence=learners.CONSEQUENCE,
+            )
+            return [RefusalReason(cause, _FOLLOW_STATUS, exposed, Harm.OPEN_GAP)]
+        case dangers.LastVoter(exposed, step, patronis):
+            causes = reachability_problems.describe_all(patronis)
+            cause = Coded("defrag-of-only-reached-voter", "{causes}", causes=causes)
+            fix = reachability_problems.advise_all(patronis)
+            return [RefusalReason(cause, fix, exposed, step.change.harm)]
+
+
+def _describe_login(patroni: Patroni, view: LoginsView) -> RefusalReason:
     """Return why a Patroni in `hosts` may be unable to log in again."""
     who, trial = _name(patroni), patroni.trial
     silent = silent_servers(patroni.scope, patroni.member, view)
@@ -278,45 +316,7 @@ def _describe_login(patroni: Patroni, view: LoginsView) -> Danger:
         )
         fix = _FOLLOW_STATUS
     text = Coded("defrag-login-unsafe", "it may restart for that, and {cause}", cause=cause)
-    return Danger(text, fix, [patroni.scope], Harm.LOSS)
-
-
-def _find_missing_spare(
-    reading: ScopesReading, members: Sequence[ObservedMember]
-) -> Iterator[Danger]:
-    exposed = judge.harmed(Harm.BRIEF_GAP, reading)
-    if exposed and not can_spare_one(sum(each.is_voter for each in members)):
-        cause = Coded(
-            "defrag-without-spare-voter",
-            "etcd has no voter to spare, so Patroni in {scopes} would be cut off meanwhile",
-            scopes=join_words(each.name for each in exposed),
-        )
-        fix = by_hand(Action.OTHER, "grow the cluster to three voters")
-        yield Danger(cause, fix, exposed, Harm.BRIEF_GAP)
-
-
-def _find_learners(reading: ScopesReading, visible: Sequence[ObservedMember]) -> Iterator[Danger]:
-    exposed = judge.harmed(Harm.OPEN_GAP, reading)
-    names = [each.name for each in visible if learners.can_be_picked(each)]
-    if exposed and names:
-        cause = Coded(
-            "defrag-beside-visible-learner",
-            "Patroni may then pick the learner {names}. {consequence}",
-            names=join_words(names),
-            consequence=learners.CONSEQUENCE,
-        )
-        yield Danger(cause, _FOLLOW_STATUS, exposed, Harm.OPEN_GAP)
-
-
-def _find_last_voter(seen: Reachability, step: Interruption) -> Iterator[Danger]:
-    if endangered := seen.endangered_by(step):
-        cause = Coded(
-            "defrag-of-only-reached-voter",
-            "{causes}",
-            causes=reachability_problems.describe_all(endangered),
-        )
-        fix = reachability_problems.advise_all(endangered)
-        yield Danger(cause, fix, [each.scope for each in endangered], step.change.harm)
+    return RefusalReason(text, fix, [patroni.scope], Harm.LOSS)
 
 
 def _name(patroni: Patroni) -> str:

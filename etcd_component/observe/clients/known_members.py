@@ -10,9 +10,9 @@ from dataclasses import replace
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model import Node
 from etcd_component.observe.clients import scopes
-from etcd_component.plan.delivery.reachability import find_departures
-from etcd_component.plan.patroni import known_members
-from etcd_component.plan.patroni.types import Departure, Wait
+from etcd_component.plan.patroni import known_members, update_work
+from etcd_component.plan.patroni.types import Departure
+from etcd_component.plan.patroni.wait_types import Wait
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.remote_agent.calls import Agent, CallError
 from etcd_component.shared.io.parallel import for_each
@@ -21,24 +21,26 @@ from etcd_component.shared.protocol.endpoint import Endpoint
 
 
 def observe_for_preview(stack: StackPlan) -> StackPlan:
-    """Query the members in a preview, in each cluster where a scope may require a wait.
+    """Predict the waits in a preview, from the answers of the members that Patroni must know.
 
     Call this last, because Patroni's keys and the servers' probes decide which members are asked.
     """
     found = {}
     for plan in stack.clusters if stack.run.is_preview else ():
         view = stack.observed.patroni.get(plan.cluster.name)
-        if not (view and known_members.scopes_to_wait_for(plan, view.reading)):
+        if not (view and (exposed := known_members.scopes_to_wait_for(plan, view.reading))):
             continue
-        if departures := find_departures(stack, plan):
-            present = {
-                name: node
-                for each in departures
-                for name, node in each.others.items()
-                if name not in each.arriving
-            }
-            found[plan.cluster.name] = ask_members(plan, present)
-    return replace(stack, observed=replace(stack.observed, endpoints=found))
+        awaited = update_work.find_awaited(stack, plan)
+        departures = [each for each in awaited if known_members.concerned_scopes(each, exposed)]
+        present = {
+            name: node
+            for each in departures
+            for name, node in each.others.items()
+            if name not in each.history.arriving
+        }
+        seen = ask_members(plan, present)
+        found[plan.cluster.name] = [*known_members.predict_waits(departures, exposed, seen)]
+    return replace(stack, observed=replace(stack.observed, waits=found))
 
 
 def find_wait(
@@ -52,7 +54,8 @@ def find_wait(
     reading = before.result()
     if reading.error and not any(each.delays_recovery for each in departures):
         reading = scopes.read(plan.previous, plan.cluster, leases=False)
-    if not (exposed := known_members.scopes_to_wait_for(plan, reading)):
+    exposed = known_members.scopes_to_wait_for(plan, reading)
+    if not (exposed and any(known_members.concerned_scopes(each, exposed) for each in departures)):
         return None
     others = {name: node for each in departures for name, node in each.others.items()}
     return known_members.longest_wait(departures, exposed, ask_members(plan, others))

@@ -10,7 +10,7 @@ from etcd_component.observe.clients import scopes, voters
 from etcd_component.plan import recovery
 from etcd_component.plan.delivery import tokens
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import deletion, demotions, logins
+from etcd_component.plan.patroni import deletion, demotions, departures, logins
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
 from etcd_component.shared.adoption.contents import Query
 from etcd_component.shared.adoption.found import Found
@@ -119,7 +119,7 @@ def _needs_keys(stack: StackPlan, plan: ClusterPlan) -> bool:
     if recovery.is_certain(plan):
         # Reading the keys of a cluster that is down only takes time.
         return bool(plan.leaving) or recovery.classify(stack, plan).has_ordinary
-    return bool(plan.may_recover or plan.departures or tokens.may_end(stack, plan))
+    return bool(plan.may_recover or tokens.may_end(stack, plan) or departures.find_all(stack, plan))
 
 
 def _read_view(stack: StackPlan, plan: ClusterPlan) -> PatroniView:

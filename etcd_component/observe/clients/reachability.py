@@ -45,12 +45,12 @@ def check_removal(
     seen = seen.excluding(accepted)
     unread = judge.protected(judge.unread(reading, declared_prefixes(plan)), accepted)
     if not (unread or seen.unchecked or any(e.failures or e.unlisted for e in seen.reaches)):
-        return RemovalCheck(reachability.removal_step(removal, ()), seen, {})
+        return RemovalCheck(removal, seen, {})
     leaving = {each.name: each.node for each in plan.leaving if each.name in removal.going}
     endpoints = known_members.ask_members(plan, {**removal.others, **leaving})
     serving = {name for each in endpoints.values() for name in each.serving}
     down = voters.keys() - serving if endpoints else set()
-    step = reachability.removal_step(removal, down)
+    step = removal.without(down)  # Removing a voter that is down is a recovery.
     return RemovalCheck(step, seen.without(down), endpoints, unread, reading.doubt)
 
 

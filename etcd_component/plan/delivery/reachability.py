@@ -7,36 +7,22 @@ into words.
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 
-from etcd_component.plan import recovery
 from etcd_component.plan.delivery import login_verdicts
 from etcd_component.plan.delivery.reachability_types import (
-    Interruption,
     Obstacle,
     Reach,
     Reachability,
     Unchecked,
 )
-from etcd_component.plan.engine.replace_option import replaced_members
 from etcd_component.plan.observations import LoginsView
 from etcd_component.plan.patroni import judge
-from etcd_component.plan.patroni.departures import VoterHistory
 from etcd_component.plan.patroni.types import Departure, DepartureKind
-from etcd_component.plan.types import ClusterPlan, MemberAction, StackPlan, names_of
+from etcd_component.plan.types import ClusterPlan, MemberAction, names_of
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import DeliveryReport, Probe
 
 Reports = Mapping[str, Mapping[str, DeliveryReport]]
 """The reports of servers, by client and address."""
-
-
-def find_guarded_removal(stack: StackPlan, plan: ClusterPlan) -> Departure | None:
-    """Return the removal of voters that must be checked from Patroni's `hosts` first, or None."""
-    if plan.unfinished_destroy:
-        return None  # The members then leave in a step, before the check could run.
-    if recovery.only_recovers_cluster(stack, plan) or not login_verdicts.patroni_clients(plan):
-        return None
-    removals = (each for each in plan.departures if each.change is DepartureKind.REMOVAL)
-    return next((each for each in removals if any(map(stack.run.may_update, each.going))), None)
 
 
 def endpoints_before(plan: ClusterPlan) -> dict[str, str]:
@@ -65,52 +51,10 @@ def endpoints_of_new_voters(plan: ClusterPlan) -> dict[str, str]:
     return {each.name: each.instance.endpoint for each in new if not each.instance.learner}
 
 
-def find_interruptions(
-    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
-) -> Iterator[tuple[Interruption, Reachability]]:
-    """Yield the ordinary steps that take voters away, each with what Patroni reaches by then.
-
-    Members restart one at a time, but all that get a new address restart together. The servers have
-    probed the voters before the update, so nothing is known about a new endpoint.
-    """
-    view, before = (
-        stack.observed.logins.get(plan.cluster.name, LoginsView()),
-        endpoints_before(plan),
-    )
-    seen = from_probes(view, before).without(view.down)
-    stopping = {*steps.stopping}
-    staying = [each for name, each in plan.members.items() if name in stopping & {*before}]
-    replaced = replaced_members(stack) & {*names_of(staying)}
-    moving = tuple(each.name for each in staying if before[each.name] != each.instance.endpoint)
-    for name in sorted(replaced):
-        yield Interruption(DepartureKind.REPLACEMENT, (name,)), seen
-    if moving:
-        yield Interruption(DepartureKind.NEW_ENDPOINT, moving), seen
-    # A restore stops all members at once, which only a pause covers. `outages` asks for that.
-    for name in () if plan.restore else names_of(staying):
-        if name not in {*replaced, *moving}:
-            yield Interruption(DepartureKind.RESTART, (name,)), seen.after_arrival(moving)
-    if leaving := tuple(name for name in names_of(plan.leaving) if name in stopping):
-        arriving = _arriving_before_removal(stack, plan)
-        yield Interruption(DepartureKind.REMOVAL, leaving, arriving), seen.after_arrival(arriving)
-
-
-def _arriving_before_removal(stack: StackPlan, plan: ClusterPlan) -> tuple[str, ...]:
-    """Return the voters whose new endpoints the check before the removal will probe."""
-    if (removal := find_guarded_removal(stack, plan)) is None:
-        return ()
-    new = {*removal.arriving, *endpoints_of_new_voters(plan)}
-    return tuple(name for name in removal.others if name in new)
-
-
-def removal_step(removal: Departure, down: Collection[str]) -> Interruption:
-    """Return the removal of the leaving voters that serve. Removing another one is a recovery."""
-    return Interruption(removal.change, tuple(name for name in removal.going if name not in down))
-
-
-def is_decided_later(step: Interruption, patroni: Reach | Unchecked) -> bool:
+def is_decided_later(step: Departure, patroni: Reach | Unchecked) -> bool:
     """Return whether a new endpoint may save a Patroni, as only the check before a removal sees."""
-    return bool(step.arriving) and isinstance(patroni, Reach) and not patroni.uses_proxies
+    is_probed_later = step.change is DepartureKind.REMOVAL and bool(step.unprobed)
+    return is_probed_later and isinstance(patroni, Reach) and not patroni.uses_proxies
 
 
 def assume_primaries(reading: ScopesReading, earlier: ScopesReading) -> ScopesReading:
@@ -178,29 +122,6 @@ def _judge_probe(
     untried = tuple(name for name in voters if name not in {*reached, *failures})
     unlisted = untried if probe.uses_proxies else ()
     return Reach(scope, is_primary, address, reached, failures, unlisted, probe.uses_proxies)
-
-
-def find_departures(stack: StackPlan, plan: ClusterPlan) -> list[Departure]:
-    """Return the departures of an update: those of its edit, of `--replace`, and behind firewalls.
-
-    The servers are probed again for a removal, after the joins, so their probes add none here.
-    """
-    found, history = [*plan.departures], VoterHistory.of_update(plan)
-    nodes = {each.name: each.node for each in plan.leaving}
-    nodes |= {each.name: each.node for each in plan.cluster.present}
-    voters = {name: nodes.get(name) for name in endpoints_before(plan)}
-    steps = recovery.classify(stack, plan)
-    for step, seen in find_interruptions(stack, plan, steps):
-        departure = history.departure(step.change, step.voters, voters)
-        if step.change is DepartureKind.REPLACEMENT and history.may_need_wait(departure):
-            # The restarts of a cure come after all joins, and so after a replacement.
-            departure = replace(departure, delays_recovery=steps.is_cure)
-            found.append(departure)
-        if step.change is not DepartureKind.REMOVAL:
-            found += behind_firewalls(
-                departure, seen.excluding(plan.cluster.settings.accept_demotion)
-            )
-    return found
 
 
 def behind_firewalls(departure: Departure, seen: Reachability) -> Iterator[Departure]:

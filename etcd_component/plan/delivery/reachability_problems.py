@@ -7,21 +7,18 @@ from etcd_component.advice.database_servers import BEFORE_RESTART
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Action, Remedy, by_hand
 from etcd_component.advice.text import Text, join
-from etcd_component.plan import recovery
-from etcd_component.plan.delivery import login_verdicts, reachability
-from etcd_component.plan.delivery.login_verdicts import Verdict
+from etcd_component.plan.delivery import reachability
 from etcd_component.plan.delivery.reachability_types import (
-    Interruption,
     Obstacle,
     Reach,
     Reachability,
     RemovalCheck,
     Unchecked,
 )
-from etcd_component.plan.observations import LoginsView
+from etcd_component.plan.patroni import dangers, update_work
 from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.patroni.risk import Objection
-from etcd_component.plan.patroni.types import DepartureKind
+from etcd_component.plan.patroni.types import Departure, DepartureKind
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.protocol.delivery import ProbeFailure
 from etcd_component.shared.values.parsing import without_port
@@ -34,46 +31,22 @@ _CHECKS_BY_HAND = {
 }
 
 
-def objections(
-    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
-) -> Iterator[Objection]:
-    """Object to each step that could take the last voter away from a Patroni.
-
-    A Patroni is named only for the first such step.
-    """
-    skipped = _find_failing_logins(stack, plan)
-    named: set[tuple[str, str]] = set()
-    for step, seen in reachability.find_interruptions(stack, plan, steps):
-        endangered = [
-            each
-            for each in seen.endangered_by(step)
-            if (each.scope.prefix, each.address) not in named
-            and not reachability.is_decided_later(step, each)
-            and not (each.scope.prefix in skipped and _has_no_connection(each))
-        ]
-        named |= {(each.scope.prefix, each.address) for each in endangered}
-        # Object for each scope separately, because the demotion of some may be accepted.
-        for scope in dict.fromkeys(each.scope for each in endangered):
-            own = [each for each in endangered if each.scope == scope]
-            text = Coded(
-                "step-cuts-off-patroni",
-                "{step} could cut Patroni off from etcd, because {causes}",
-                step=str(step),
-                causes=describe_all(own),
-            )
-            keys = stack.observed.patroni[plan.cluster.name]
-            pause = advise_on_pause(keys.write_obstacle, is_brief=step.change.is_brief)
-            yield Objection(text, [scope], ["first " + advise_all(own), *pause])
+def object_to(danger: dangers.LastVoter, write_obstacle: str) -> Objection:
+    """Return the objection to a step that could take the last voter away from a Patroni."""
+    text = Coded(
+        "step-cuts-off-patroni",
+        "{step} could cut Patroni off from etcd, because {causes}",
+        step=str(danger.step),
+        causes=describe_all(danger.patronis),
+    )
+    pause = advise_on_pause(write_obstacle, is_brief=danger.step.change.is_brief)
+    return Objection(text, danger.scopes, ["first " + advise_all(danger.patronis), *pause])
 
 
-def objections_to_disconnect(
-    stack: StackPlan, plan: ClusterPlan, _: recovery.ClassifiedSteps
-) -> Iterator[Objection]:
+def objections_to_disconnect(facts: dangers.PatroniFacts) -> Iterator[Objection]:
     """Object to closing the connections of a Patroni that can open no new one to any voter."""
-    view = stack.observed.logins.get(plan.cluster.name, LoginsView())
-    seen = reachability.from_probes(view, reachability.endpoints_before(plan)).without(view.down)
-    skipped = _find_failing_logins(stack, plan)
-    for each in seen.reaches:
+    skipped = dangers.scopes_with_login_faults(facts.logins)
+    for each in facts.reach.reaches:
         if each.depends_on(()) and each.scope.prefix not in skipped:
             text = Coded(
                 "disconnect-cuts-off-patroni",
@@ -86,12 +59,16 @@ def objections_to_disconnect(
 def warnings(stack: StackPlan) -> Iterator[Message]:
     """Warn of the Patronis that no check can see, and in a preview of a failure that comes late."""
     for plan in map(stack.cluster, stack.observed.logins):
-        steps, accepted = recovery.classify(stack, plan), plan.cluster.settings.accept_demotion
-        for step, seen in reachability.find_interruptions(stack, plan, steps):
+        facts, accepted = (
+            update_work.gather_facts(stack, plan),
+            plan.cluster.settings.accept_demotion,
+        )
+        for step in update_work.describe(stack, plan).ordinary:
+            seen = facts.reach_at(step).excluding(accepted)
             # An update checks a removal again later, after new members have joined, and warns then.
             if stack.run.is_preview or step.change is not DepartureKind.REMOVAL:
-                yield from _warn_of_late_refusal(plan, step, seen.excluding(accepted))
-                yield from warn_of_unseen(plan, step, seen.excluding(accepted))
+                yield from _warn_of_late_refusal(plan, step, seen)
+                yield from warn_of_unseen(plan, step, seen)
 
 
 def refuse_removal(plan: ClusterPlan, check: RemovalCheck) -> Message | None:
@@ -99,7 +76,7 @@ def refuse_removal(plan: ClusterPlan, check: RemovalCheck) -> Message | None:
     if endangered := check.seen.endangered_by(check.step):
         causes, advice = describe_all(endangered), advise_all(endangered)
         scopes = [each.scope.name for each in endangered]
-    elif check.unread and check.step.voters:
+    elif check.unread and check.step.going:
         causes = f"Patroni's keys could not be read ({check.doubt})"
         advice = by_hand(Action.LOOK, Text("follow {etcd-cluster:status}"))
         scopes = [each.name for each in check.unread]
@@ -108,7 +85,7 @@ def refuse_removal(plan: ClusterPlan, check: RemovalCheck) -> Message | None:
     text = Coded(
         "removal-cuts-off-patroni",
         "{kept}, and nothing was deleted, because {causes}",
-        kept=sentence(check.step.voters, "<was|were> not removed"),
+        kept=sentence(check.step.going, "<was|were> not removed"),
         causes=causes,
     )
     accept = setting_to_accept(sorted({*scopes}), plan.cluster.settings.accept_demotion)
@@ -117,10 +94,10 @@ def refuse_removal(plan: ClusterPlan, check: RemovalCheck) -> Message | None:
     return Message.refusal(plan.place, text, remedy.with_alternatives(alternative))
 
 
-def warn_of_unseen(plan: ClusterPlan, step: Interruption, seen: Reachability) -> Iterator[Message]:
+def warn_of_unseen(plan: ClusterPlan, step: Departure, seen: Reachability) -> Iterator[Message]:
     """Warn of the Patronis that no check can see, if voters leave their endpoints for good."""
     unseen = [each for each in seen.unchecked if each.obstacle.is_lasting]
-    if unseen and step.voters and not step.change.is_brief:
+    if unseen and step.going and not step.change.is_brief:
         text = Coded(
             "reachability-unchecked",
             "it was not checked that Patroni still reaches etcd after {step}: {reasons}.",
@@ -184,29 +161,8 @@ def advise_on_failures(
     return by_hand(Action.OPEN_PORT, words)
 
 
-def _find_failing_logins(stack: StackPlan, plan: ClusterPlan) -> set[str]:
-    """Return the prefixes of the scopes in which the check of the logins has found a fault.
-
-    A server that is silent or has wrong files fails its probes too. That check names the fault, or
-    else the update corrects the files and has the server probe again.
-    """
-    view = stack.observed.logins.get(plan.cluster.name, LoginsView())
-    failing = (
-        *login_verdicts.find_blocking(plan, view),
-        *login_verdicts.with_verdict(Verdict.SILENT, plan, view),
-        *login_verdicts.with_verdict(Verdict.TO_CORRECT, plan, view),
-    )
-    return {each.scope.prefix for each in failing}
-
-
-def _has_no_connection(patroni: Reach | Unchecked) -> bool:
-    if isinstance(patroni, Reach):
-        return not patroni.reached
-    return patroni.obstacle in {Obstacle.SERVER_FAILS, Obstacle.UNLISTED_PRIMARY}
-
-
 def _warn_of_late_refusal(
-    plan: ClusterPlan, step: Interruption, seen: Reachability
+    plan: ClusterPlan, step: Departure, seen: Reachability
 ) -> Iterator[Message]:
     endangered = seen.endangered_by(step)
     if pending := [each for each in endangered if reachability.is_decided_later(step, each)]:
@@ -214,8 +170,8 @@ def _warn_of_late_refusal(
             "removal-may-cut-off-patroni",
             "the update will fail before it removes {going}, unless Patroni can reach {new} by"
             " then, because {causes}",
-            going=join_words(step.voters),
-            new=" or ".join(step.arriving),
+            going=join_words(step.going),
+            new=" or ".join(step.unprobed),
             causes=describe_all(pending),
         )
         yield Message.warning(

@@ -5,25 +5,10 @@ from dataclasses import dataclass, replace
 from enum import Enum, auto
 
 from etcd_component.plan.patroni import judge
-from etcd_component.plan.patroni.types import DepartureKind
+from etcd_component.plan.patroni.types import Departure
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.shared.protocol.delivery import ProbeFailure
 from etcd_component.shared.protocol.endpoint import Endpoint
-from etcd_component.text.words import join_words
-
-
-@dataclass(frozen=True, slots=True)
-class Interruption:
-    """A step during which serving voters do not answer at their endpoints."""
-
-    change: DepartureKind
-    voters: tuple[str, ...]
-    arriving: tuple[str, ...] = ()
-    """The voters that begin to serve at an endpoint that was not probed, before this step."""
-
-    def __str__(self) -> str:
-        """Name the step for a message, as in "the restart of etcd-1"."""
-        return f"the {self.change.value} of {join_words(self.voters)}"
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,16 +100,16 @@ class Reachability:
     reaches: Sequence[Reach] = ()
     unchecked: Sequence[Unchecked] = ()
 
-    def endangered_by(self, step: Interruption) -> list[Reach | Unchecked]:
+    def endangered_by(self, step: Departure) -> list[Reach | Unchecked]:
         """Return the Patronis for which a step is refused, because they may lose etcd by it."""
         exposed: list[Reach | Unchecked] = [
-            *(each for each in self.reaches if each.depends_on(step.voters)),
+            *(each for each in self.reaches if each.depends_on(step.going)),
             *(each for each in self.unchecked if not each.obstacle.is_lasting),
         ]
         return [
             each
             for each in exposed
-            if step.voters
+            if step.going
             and judge.harms_member(step.change.harm, each.scope, is_primary=each.is_primary)
         ]
 
@@ -151,7 +136,7 @@ class Reachability:
 class RemovalCheck:
     """The observations that are made just before voters are removed."""
 
-    step: Interruption
+    step: Departure
     """The removal of those leaving voters that still serve."""
     seen: Reachability
     endpoints: Mapping[str, Endpoint]

@@ -24,25 +24,18 @@ _NEXT_LINE = ".\n  "
 _NO_PAUSE = "A pause alone only postpones the demotion"
 
 
-def objections(
-    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
-) -> Iterator[Objection]:
-    """Object to ending the token of a Patroni that is unsafe, or whose server is silent."""
-    seen = stack.observed.logins.get(plan.cluster.name, LoginsView())
-    only_restores_login = steps.restores_login and not steps.has_ordinary
-    if not only_restores_login and (blocking := login_verdicts.find_blocking(plan, seen)):
-        text = Coded(
-            "stored-login-unsafe",
-            "this update makes Patroni in {scopes} log in again, and it demotes its primary if"
-            " that fails",
-            scopes=_join_scope_names(blocking),
-        )
-        ways, trials = [_corrections(seen, blocking)], trials_of(blocking)
-        if seen.is_corrected and any(each.login.is_rejected for each in trials):
-            ways.append(_certificate_advice(plan, trials))
-        yield Objection(text, _scopes_of(blocking), [*ways, _NO_PAUSE])
-    if steps.has_ordinary and (silent := login_verdicts.with_verdict(Verdict.SILENT, plan, seen)):
-        yield object_to_silent(seen, silent)
+def object_to_failing(plan: ClusterPlan, seen: LoginsView, failing: list[Patroni]) -> Objection:
+    """Return the objection to ending the tokens of Patronis that are unsafe."""
+    text = Coded(
+        "stored-login-unsafe",
+        "this update makes Patroni in {scopes} log in again, and it demotes its primary if that"
+        " fails",
+        scopes=_join_scope_names(failing),
+    )
+    ways, trials = [_corrections(seen, failing)], trials_of(failing)
+    if seen.is_corrected and any(each.login.is_rejected for each in trials):
+        ways.append(_certificate_advice(plan, trials))
+    return Objection(text, _scopes_of(failing), [*ways, _NO_PAUSE])
 
 
 def object_to_silent(seen: LoginsView, silent: list[Patroni]) -> Objection:

@@ -65,15 +65,13 @@ def refuse_certain(stack: StackPlan) -> Iterator[Message]:
                 yield _too_early_refusal(plan, risk, exposed)
 
 
-def objections_to_pending_settings(
-    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
-) -> Iterator[Objection]:
+def objections_to_pending_settings(stack: StackPlan, plan: ClusterPlan) -> Iterator[Objection]:
     """Object to restarts that may load a harmful setting or release of an earlier update.
 
     `refuse_certain` lets such an update pass, because it may only repair a member.
     """
     seen = stack.observed.patroni.get(plan.cluster.name)
-    if seen is None or not steps.stopping:
+    if seen is None or not recovery.classify(stack, plan).stopping:
         return
     found: dict[Certain, list[Scope]] = defaultdict(list)
     for scope in judge.harmed(Harm.OPEN_GAP, seen.reading):

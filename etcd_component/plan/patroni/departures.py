@@ -1,104 +1,137 @@
-"""Departures: the steps that take a voter's endpoint away from Patroni.
+"""Departures: the steps of an update that take a voter's endpoint away from Patroni.
 
-Before such a step, an update or `defrag` may have to wait until Patroni has learned of another
-voter. The *founders* are the voters with which the cluster was created or adopted.
+`dangers` derives the objections to them, and the waits before them. The *founders* are the voters
+with which the cluster was created or adopted.
 """
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass
-from typing import Self
+from dataclasses import replace
 
 from etcd_component.model import Node
-from etcd_component.plan.patroni.types import Departure, DepartureKind
-from etcd_component.plan.types import ClusterPlan, Mode, names_of
+from etcd_component.plan import recovery
+from etcd_component.plan.delivery import login_verdicts, reachability
+from etcd_component.plan.engine.replace_option import replaced_members
+from etcd_component.plan.patroni.types import Departure, DepartureKind, VoterHistory
+from etcd_component.plan.types import ClusterPlan, Mode, StackPlan, names_of
 from etcd_component.state.records.cluster import ClusterRecord
 
-
-@dataclass(frozen=True, slots=True)
-class VoterHistory:
-    """How the voters came to their endpoints, which decides whether Patroni knows them."""
-
-    founders: frozenset[str]
-    is_doubtful: bool
-    """Whether the cluster was adopted or restored, so that Patroni may not know all founders.
-
-    After an adoption it is sure to know only one of them, because the others may have joined just
-    before. After a restore, a member with a founder's name may have replaced a lost one.
-    """
-    arriving: frozenset[str] = frozenset()
-    """The members that begin to serve at a new endpoint in this update."""
-    replaces_expired_ca: bool = False
-
-    @classmethod
-    def of_record(cls, record: ClusterRecord) -> Self:
-        """Return the history of a cluster between updates."""
-        is_restored = bool(record.restored)
-        founders = _founders(record, is_restored=is_restored)
-        return cls(founders, is_restored or record.adoption.found is not None)
-
-    @classmethod
-    def of_update(cls, plan: ClusterPlan) -> Self:
-        """Return the history of a cluster, including the update that is planned."""
-        revealed = [each for each in plan.staying if each.is_promoted and each.was_hidden]
-        new = names_of([*plan.joining, *plan.rejoining, *revealed])
-        return cls(
-            _founders(plan.previous, is_restored=bool(plan.restore_number)),
-            bool(plan.adoption or plan.restore_number),
-            frozenset({*_readdressed_voters(plan), *new}),
-            plan.pki.replaces_expired_ca,
-        )
-
-    def departure(
-        self, change: DepartureKind, going: Collection[str], voters: Mapping[str, Node | None]
-    ) -> Departure:
-        """Return the departure of `going`, during which the rest of `voters` serves."""
-        others = {name: node for name, node in voters.items() if name not in going}
-        # Members leave after all other steps, so the wait before a removal delays no recovery.
-        is_urgent = change is DepartureKind.LOSS or (
-            self.replaces_expired_ca and change is not DepartureKind.REMOVAL
-        )
-        is_unsure = self.is_doubtful and not self.founders.isdisjoint(going)
-        known = frozenset() if is_unsure else self.founders
-        return Departure(change, tuple(going), others, known, self.arriving, is_urgent)
-
-    def may_need_wait(self, departure: Departure) -> bool:
-        """Return whether a wait may help a Patroni that reaches all voters."""
-        others = departure.others
-        if departure.change.is_brief:
-            # A single other voter has no quorum meanwhile, so Patroni need not learn of it.
-            return len(others) > 1 and self.founders.isdisjoint(others)
-        if departure.change is DepartureKind.LOSS and not self.founders.isdisjoint(others):
-            return False
-        return bool(departure.going and others)
+_Step = tuple[DepartureKind, Collection[str], Mapping[str, Node | None]]
+"""A kind of step, with the voters that go, and with all voters at that time."""
 
 
-def find_all(plan: ClusterPlan) -> Iterator[Departure]:
-    """Yield the departures of an edit before which a wait for Patroni may help."""
-    if plan.mode is not Mode.UPDATE or plan.restore:
-        return
-    history = VoterHistory.of_update(plan)
-    steps = (history.departure(*each) for each in _list_steps(plan))
-    yield from filter(history.may_need_wait, steps)
+def recorded_history(record: ClusterRecord) -> VoterHistory:
+    """Return the history of a cluster between updates."""
+    is_restored = bool(record.restored)
+    founders = _founders(record, is_restored=is_restored)
+    return VoterHistory(founders, is_restored or record.adoption.found is not None)
+
+
+def find_all(stack: StackPlan, plan: ClusterPlan) -> list[Departure]:
+    """Return each step of an update that takes voters away, in order, including the recoveries."""
+    steps, history = recovery.classify(stack, plan), _planned_history(plan)
+    found = []
+    for change, going, voters in _list_steps(stack, plan, steps):
+        if going:
+            departure = replace(
+                Departure.among(voters, change, going, history),
+                exempt=frozenset(going).difference(steps.stopping),
+                delays_recovery=_delays_recovery(plan, steps, change, going),
+            )
+            found.append(replace(departure, unprobed=_find_unprobed(stack, plan, departure)))
+    return found
+
+
+def find_guarded_removal(stack: StackPlan, plan: ClusterPlan) -> Departure | None:
+    """Return the removal of voters that must be checked from Patroni's `hosts` first, or None."""
+    return next((each for each in find_all(stack, plan) if _is_guarded(stack, plan, each)), None)
+
+
+def _planned_history(plan: ClusterPlan) -> VoterHistory:
+    revealed = [each for each in plan.staying if each.is_promoted and each.was_hidden]
+    new = names_of([*plan.joining, *plan.rejoining, *revealed])
+    readdressed, before = {*_readdressed_voters(plan)}, _voters_before(plan)
+    keeps_endpoint = not (before and before.keys() <= readdressed)
+    return VoterHistory(
+        _founders(plan.previous, is_restored=bool(plan.restore_number)),
+        is_doubtful=bool(plan.adoption or plan.restore_number),
+        arriving=frozenset({*readdressed, *new}),
+        is_reset=plan.mode is not Mode.UPDATE or bool(plan.restore) or not keeps_endpoint,
+    )
 
 
 def _list_steps(
-    plan: ClusterPlan,
-) -> Iterator[tuple[DepartureKind, Collection[str], Mapping[str, Node | None]]]:
-    """Yield each kind of step with the voters that go, and with all voters at that time."""
+    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
+) -> Iterator[_Step]:
+    """Yield the steps. Members restart one at a time, but all that get a new address go at once."""
     leaving, readdressed = _leaving_voters(plan), _readdressed_voters(plan)
-    after = {each.name: each.node for each in plan.cluster.voters if not each.is_absent}
-    voted = {each.name for each in plan.staying if not each.is_promoted}
-    before = leaving | {name: node for name, node in after.items() if name in voted}
+    before, after = _voters_before(plan), _voters_after(plan)
+    meanwhile = leaving | after
+    serving = {*reachability.endpoints_before(plan), *steps.stopping}
+    staying = [name for name in plan.members if name in serving]
+    replaced, down = replaced_members(stack), recovery.not_serving(stack, plan)
 
     yield DepartureKind.NEW_ENDPOINT, readdressed, before
-    if before and before.keys() <= {*readdressed}:
-        return
-    meanwhile = leaving | after
     yield DepartureKind.LOSS, _lost_members(plan), meanwhile
-    for each in plan.staying:
-        if each.name in after and (each.restarts or each.repeats_rollout):
-            yield DepartureKind.RESTART, [each.name], meanwhile
+    for name in staying:
+        # These steps run beside the joins, so only a voter from before can stand in.
+        if name in replaced and name in steps.stopping:
+            yield DepartureKind.REPLACEMENT, [name], before
+        elif plan.members[name].is_rejoin_raised and name not in down and not plan.restore:
+            yield DepartureKind.REJOIN, [name], before
+    # A restore stops all members at once, which only a pause covers.
+    for name in () if plan.restore else staying:
+        member = plan.members[name]
+        is_edited = name in after and (member.restarts or member.repeats_rollout)
+        if (is_edited or name in steps.stopping) and name not in {*replaced, *readdressed}:
+            yield DepartureKind.RESTART, [name], meanwhile
     yield DepartureKind.REMOVAL, leaving, after
+
+
+def _delays_recovery(
+    plan: ClusterPlan,
+    steps: recovery.ClassifiedSteps,
+    change: DepartureKind,
+    going: Collection[str],
+) -> bool:
+    match change:
+        case DepartureKind.LOSS:
+            return True
+        case DepartureKind.REMOVAL:
+            return False  # Members leave after all other steps.
+        case DepartureKind.REPLACEMENT | DepartureKind.REJOIN:
+            # The restarts of a cure come after all joins, and so after these steps.
+            return steps.is_cure or not {*going}.isdisjoint(steps.repaired)
+    return plan.pki.replaces_expired_ca
+
+
+def _find_unprobed(stack: StackPlan, plan: ClusterPlan, departure: Departure) -> tuple[str, ...]:
+    """Return the voters whose new endpoints count for a step. The probes precede the update."""
+    if departure.change is DepartureKind.RESTART:
+        return tuple(filter(stack.run.may_update, _readdressed_voters(plan)))
+    if not _is_guarded(stack, plan, departure):
+        return ()
+    new = {*departure.history.arriving, *reachability.endpoints_of_new_voters(plan)}
+    return tuple(name for name in departure.others if name in new)
+
+
+def _is_guarded(stack: StackPlan, plan: ClusterPlan, departure: Departure) -> bool:
+    if departure.change is not DepartureKind.REMOVAL or not departure.may_need_wait:
+        return False
+    if plan.unfinished_destroy:
+        return False  # The members then leave in a step, before the check could run.
+    if recovery.only_recovers_cluster(stack, plan) or not login_verdicts.patroni_clients(plan):
+        return False
+    return any(map(stack.run.may_update, departure.going))
+
+
+def _voters_before(plan: ClusterPlan) -> dict[str, Node | None]:
+    voted = {each.name for each in plan.staying if not each.is_promoted}
+    staying = {name: node for name, node in _voters_after(plan).items() if name in voted}
+    return _leaving_voters(plan) | staying
+
+
+def _voters_after(plan: ClusterPlan) -> dict[str, Node | None]:
+    return {each.name: each.node for each in plan.cluster.voters if not each.is_absent}
 
 
 def _leaving_voters(plan: ClusterPlan) -> dict[str, Node | None]:

@@ -83,6 +83,14 @@ def harms_member(harm: Harm, scope: Scope, *, is_primary: bool) -> bool:
             return True
 
 
+def is_worth_wait(harm: Harm, scope: Scope) -> bool:
+    """Return whether a step waits until a running scope knows another member, to spare it a harm.
+
+    A wait costs only time. So the failsafe mode, which needs each replica to answer, lifts none.
+    """
+    return harm is Harm.LOSS or not is_paused(scope)
+
+
 def is_paused(scope: Scope) -> bool:
     """Return whether a pause protects the scope. A dead replica need not have taken it up."""
     return scope.stays_paused

@@ -16,7 +16,8 @@ from etcd_component.advice.text import Text
 from etcd_component.plan.delivery import reachability
 from etcd_component.plan.delivery.reachability_types import RemovalCheck
 from etcd_component.plan.patroni import judge
-from etcd_component.plan.patroni.types import Departure, DepartureKind, Wait
+from etcd_component.plan.patroni.types import Departure, DepartureKind
+from etcd_component.plan.patroni.wait_types import Wait
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.shared.patroni.discovery import discovery_seconds
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
@@ -62,6 +63,17 @@ def exposed_scopes(
     return [_UNREAD] if is_expected else []
 
 
+def concerned_scopes(departure: Departure, scopes: Sequence[Scope]) -> list[Scope]:
+    """Return those of the exposed scopes that suffer if they know no voter that stays."""
+    if departure.firewalled:
+        return [departure.firewalled]
+    return [
+        each
+        for each in scopes
+        if each == _UNREAD or judge.is_worth_wait(departure.change.harm, each)
+    ]
+
+
 def compute_wait(
     departure: Departure, scopes: Sequence[Scope], seen: Mapping[str, Endpoint]
 ) -> Wait | None:
@@ -73,14 +85,13 @@ def compute_wait(
     serving = {name for each in seen.values() for name in each.serving}
     if not seen:
         serving = {*going, *departure.others}
-    usable = [name for name in departure.others if name in serving | departure.arriving]
+    usable = [name for name in departure.others if name in serving | departure.history.arriving]
     others = usable or [*departure.others]
     age = max(_age(name, departure, seen.get(name, Endpoint())) for name in others)
-    concerned = [departure.firewalled] if departure.firewalled else scopes
-    late = [each for each in concerned if discovery_seconds(each) > age]
+    late = [each for each in concerned_scopes(departure, scopes) if discovery_seconds(each) > age]
     if not late:
         return None
-    subject = f"the {departure.change.value} of {join_words(departure.going)}"
+    subject = str(departure)
     longest = max(map(discovery_seconds, late))
     reason = Coded(
         "members-unknown-to-patroni",
@@ -136,26 +147,29 @@ def compute_wait_after_check(removal: Departure, check: RemovalCheck) -> Wait | 
     return wait if wait and wait.seconds else None
 
 
+def predict_waits(
+    departures: Sequence[Departure], scopes: Sequence[Scope], seen: Mapping[str, Endpoint]
+) -> Iterator[Wait]:
+    """Yield each wait of an update, unless an earlier wait is at least as long."""
+    waited = 0
+    for change in DepartureKind:
+        wait = longest_wait([each for each in departures if each.change is change], scopes, seen)
+        if wait and not 0 < wait.seconds <= waited:
+            waited = max(waited, wait.seconds)
+            yield wait
+
+
 def warn_of_waits(stack: StackPlan) -> Iterator[Message]:
-    """Warn in a preview of each wait for Patroni, unless an earlier wait is at least as long."""
+    """Warn in a preview of the waits for Patroni."""
     for plan in stack.clusters:
-        name = plan.cluster.name
-        if (seen := stack.observed.endpoints.get(name)) is None:
-            continue
-        scopes = scopes_to_wait_for(plan, stack.observed.patroni[name].reading)
-        waited, planned = 0, reachability.find_departures(stack, plan)
-        for change in DepartureKind:
-            departures = [each for each in planned if each.change is change]
-            wait = longest_wait(departures, scopes, seen)
-            if wait and not 0 < wait.seconds <= waited:
-                waited = max(waited, wait.seconds)
-                remedy = by_hand(Action.DECIDE, wait.advice + ".")
-                rank = Rank.WARNING if wait.seconds else Rank.URGENT
-                yield Message.warning(plan.place, wait.text + ".", remedy, rank=rank)
+        for wait in stack.observed.waits.get(plan.cluster.name, ()):
+            remedy = by_hand(Action.DECIDE, wait.advice + ".")
+            rank = Rank.WARNING if wait.seconds else Rank.URGENT
+            yield Message.warning(plan.place, wait.text + ".", remedy, rank=rank)
 
 
 def _age(name: str, departure: Departure, endpoint: Endpoint) -> float:
-    is_first = name in departure.founders - departure.arriving and not endpoint.has_changed
+    is_first = name in departure.known_founders and not endpoint.has_changed
     return math.inf if is_first else endpoint.age
 
 

@@ -6,11 +6,11 @@ afterwards. The steps of a recovery (`plan.recovery`) are exempt.
 
 An *objection* is one reason why that does not hold. The update is then refused, or else *deferred*:
 it does only the work that brings back a member or a login, and then fails. An edit that cuts
-Patroni off whenever it is applied is refused earlier, by `demotions`. Each source of objections
-names its harm to `judge`, which decides on the scopes that suffer.
+Patroni off whenever it is applied is refused earlier, by `demotions`. The objections to steps are
+those of `dangers`, in the words of an update.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
@@ -21,7 +21,15 @@ from etcd_component.plan import recovery
 from etcd_component.plan.delivery import reachability_problems, stored_logins, tokens
 from etcd_component.plan.delivery.types import Deferral
 from etcd_component.plan.engine.review_scope import advise_on_other_clusters
-from etcd_component.plan.patroni import demotions, judge, outages, unread_keys, visible_learners
+from etcd_component.plan.patroni import (
+    dangers,
+    demotions,
+    judge,
+    outages,
+    unread_keys,
+    update_work,
+    visible_learners,
+)
 from etcd_component.plan.patroni.instructions import setting_to_accept
 from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.types import ClusterPlan, StackPlan
@@ -31,20 +39,6 @@ from etcd_component.text.words import join_words
 
 _NEXT_LINE = ".\n  "
 _WITHOUT_PLAN = "To do only the steps that are safe for Patroni first, update without `--plan`"
-_Source = Callable[[StackPlan, ClusterPlan, recovery.ClassifiedSteps], Iterator[Objection]]
-_SOURCES = (
-    unread_keys.objections,
-    outages.objections,
-    demotions.objections_to_pending_settings,
-    visible_learners.objections,
-    stored_logins.objections,
-    reachability_problems.objections,
-)
-_DISCONNECT_SOURCES = (
-    unread_keys.objections,
-    stored_logins.objections,
-    reachability_problems.objections_to_disconnect,
-)
 
 
 def refusals(stack: StackPlan) -> Iterator[Message]:
@@ -108,7 +102,7 @@ def object_to_disconnect(stack: StackPlan, plan: ClusterPlan, *, restarts: bool)
     With `restarts`, `stack` must have all members as pending restarts. Without, they keep serving,
     so that Patroni is cut off only if it cannot connect or log in again.
     """
-    found = _find_blocking(stack, plan, _SOURCES if restarts else _DISCONNECT_SOURCES)
+    found = _find_blocking(stack, plan, only_disconnects=not restarts)
     if not found:
         return ""
     reasons = join("; ", (each.text for each in found))
@@ -117,22 +111,46 @@ def object_to_disconnect(stack: StackPlan, plan: ClusterPlan, *, restarts: bool)
 
 
 def _find_objections(
-    stack: StackPlan, plan: ClusterPlan, sources: Sequence[_Source] = _SOURCES
-) -> list[Objection]:
+    stack: StackPlan, plan: ClusterPlan, *, only_disconnects: bool = False
+) -> Iterator[Objection]:
     if not stack.run.may_update(plan.cluster.name):
-        return []
-    steps = recovery.classify(stack, plan)
-    return [each for source in sources for each in source(stack, plan, steps)]
+        return
+    work, facts = update_work.describe(stack, plan), update_work.gather_facts(stack, plan)
+    if only_disconnects:
+        work = dangers.Work(is_ordinary=work.is_ordinary, corrects_logins=True)
+    yield from unread_keys.objections_to_settings(stack, plan)
+    yield from (_object_to(stack, plan, each) for each in dangers.find(work, facts))
+    if only_disconnects:
+        yield from reachability_problems.objections_to_disconnect(facts)
+    else:
+        yield from demotions.objections_to_pending_settings(stack, plan)
+
+
+def _object_to(stack: StackPlan, plan: ClusterPlan, danger: dangers.Danger) -> Objection:
+    name, seen = plan.cluster.name, stack.observed
+    match danger:
+        case dangers.UnreadKeys():
+            return unread_keys.object_to(plan, danger.scopes, seen.patroni[name].reading.doubt)
+        case dangers.FailingLogins():
+            return stored_logins.object_to_failing(plan, seen.logins[name], danger.patronis)
+        case dangers.SilentServers():
+            return stored_logins.object_to_silent(seen.logins[name], danger.patronis)
+        case dangers.Outage():
+            return outages.object_to(stack, plan, danger)
+        case dangers.VisibleLearner():
+            return visible_learners.object_to(stack, plan, danger)
+        case dangers.LastVoter():
+            return reachability_problems.object_to(danger, seen.patroni[name].write_obstacle)
 
 
 def _find_blocking(
-    stack: StackPlan, plan: ClusterPlan, sources: Sequence[_Source] = _SOURCES
+    stack: StackPlan, plan: ClusterPlan, *, only_disconnects: bool = False
 ) -> list[Objection]:
     """Return the objections, each with only the scopes whose demotion is not accepted."""
     accepted = plan.cluster.settings.accept_demotion
     narrowed = (
         replace(each, scopes=judge.protected(each.scopes, accepted))
-        for each in _find_objections(stack, plan, sources)
+        for each in _find_objections(stack, plan, only_disconnects=only_disconnects)
     )
     return [each for each in narrowed if each.scopes]
 

@@ -1,6 +1,6 @@
 """The objection to an update of a cluster whose keys cannot be read, if Patroni may use it."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
@@ -11,31 +11,33 @@ from etcd_component.plan.patroni import judge, settings
 from etcd_component.plan.patroni.instructions import name_scopes
 from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.types import ClusterPlan, StackPlan
+from etcd_component.shared.patroni.scope import Scope
 from etcd_component.state.records.cluster import ClusterRecord
 
 FIND_CAUSE = Text("{etcd-cluster:status} shows why they cannot be read, and how to correct that")
 
 
-def objections(
-    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
-) -> Iterator[Objection]:
-    """Object to ordinary steps and harmful settings, which nothing shows to be safe."""
+def object_to(plan: ClusterPlan, scopes: Sequence[Scope], doubt: str) -> Objection:
+    """Return the objection to an edit that nothing shows to be safe for these scopes."""
+    text = Coded(
+        "patroni-keys-unread",
+        "this edit could cost Patroni in {scopes} its primary, and its keys cannot be read:"
+        " {doubt}",
+        scopes=name_scopes(scopes),
+        doubt=doubt,
+    )
+    # The status knows no cluster whose adoption has not begun.
+    return Objection(text, scopes, ["correct that first" if plan.adopting else FIND_CAUSE])
+
+
+def objections_to_settings(stack: StackPlan, plan: ClusterPlan) -> Iterator[Objection]:
+    """Object to harmful settings beside a recovery, whose own steps pass with unread keys."""
     seen = stack.observed.patroni.get(plan.cluster.name)
-    if seen is None:
+    if seen is None or recovery.classify(stack, plan).has_ordinary:
         return
-    scopes = judge.unread(seen.reading, declared_prefixes(plan))
-    if not steps.has_ordinary:
-        scopes = [each for each in scopes if settings.has_new_risk(plan, seen, each)]
-    if scopes:
-        text = Coded(
-            "patroni-keys-unread",
-            "this edit could cost Patroni in {scopes} its primary, and its keys cannot be read:"
-            " {doubt}",
-            scopes=name_scopes(scopes),
-            doubt=seen.reading.doubt,
-        )
-        # The status knows no cluster whose adoption has not begun.
-        yield Objection(text, scopes, ["correct that first" if plan.adopting else FIND_CAUSE])
+    unread = judge.unread(seen.reading, declared_prefixes(plan))
+    if scopes := [each for each in unread if settings.has_new_risk(plan, seen, each)]:
+        yield object_to(plan, scopes, seen.reading.doubt)
 
 
 def declared_prefixes(plan: ClusterPlan) -> list[str]:

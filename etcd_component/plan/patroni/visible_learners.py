@@ -5,15 +5,13 @@ connect, and otherwise *visible*. An update starts no visible learner that Patro
 on, so only those that run already count.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.text import Text
-from etcd_component.plan import recovery
 from etcd_component.plan.engine.replace_option import replaced_members
-from etcd_component.plan.patroni import judge
+from etcd_component.plan.patroni.dangers import VisibleLearner
 from etcd_component.plan.patroni.instructions import Instructions
-from etcd_component.plan.patroni.judge import Harm
 from etcd_component.plan.patroni.risk import Objection
 from etcd_component.plan.types import ClusterPlan, MemberAction, MemberPlan, StackPlan, names_of
 from etcd_component.shared.observation.member import ObservedMember
@@ -21,29 +19,21 @@ from etcd_component.shared.patroni import learners
 from etcd_component.text.words import join_words
 
 
-def objections(
-    stack: StackPlan, plan: ClusterPlan, steps: recovery.ClassifiedSteps
-) -> Iterator[Objection]:
-    """Object to stopping a voter while a running Patroni can pick a learner instead."""
-    seen = stack.observed.patroni.get(plan.cluster.name)
-    if seen is None or not (exposed := judge.harmed(Harm.OPEN_GAP, seen.reading)):
-        return
-    for learner in filter(learners.can_be_picked, seen.learners):
-        if voters := _find_voters_stopping_beside(stack, plan, learner, steps.stopping):
-            text = Coded(
-                "patroni-can-pick-learner",
-                "this update stops {voters} while Patroni can pick the learner {learner}."
-                " {consequence}",
-                voters=join_words(voters),
-                learner=learner.name,
-                consequence=learners.CONSEQUENCE,
-            )
-            way = _advise(plan, learner)
-            ways = [way] if way else Instructions(stack, plan).how_to_pause(exposed)
-            yield Objection(text, exposed, ways)
+def object_to(stack: StackPlan, plan: ClusterPlan, danger: VisibleLearner) -> Objection:
+    """Return the objection to stopping a voter while Patroni can pick a learner instead."""
+    text = Coded(
+        "patroni-can-pick-learner",
+        "this update stops {voters} while Patroni can pick the learner {learner}. {consequence}",
+        voters=join_words(danger.voters),
+        learner=danger.learner.name,
+        consequence=learners.CONSEQUENCE,
+    )
+    way = _advise(plan, danger.learner)
+    ways = [way] if way else Instructions(stack, plan).how_to_pause(danger.scopes)
+    return Objection(text, danger.scopes, ways)
 
 
-def _find_voters_stopping_beside(
+def voters_stopping_beside(
     stack: StackPlan, plan: ClusterPlan, learner: ObservedMember, voters: Sequence[str]
 ) -> Sequence[str]:
     """Return the `voters` that stop before the update hides, promotes or removes a learner.

@@ -11,14 +11,13 @@ from collections.abc import Sequence
 import pulumi
 
 from etcd_component.advice.message import Message, Rank
-from etcd_component.plan.patroni.types import DepartureKind, Wait
+from etcd_component.plan.patroni.types import DepartureKind
+from etcd_component.plan.patroni.wait_types import Wait
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, run
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.result import PatroniBaseline
-
-_PROGRESS_SECONDS = 30
 
 
 def wait_before(
@@ -59,8 +58,6 @@ async def wait_with_progress(plan: ClusterPlan, wait: Wait) -> None:
     # A wait removes the risk, so its message is minor. A wait of 0 seconds may leave Patroni with
     # no member that it knows, so its message is urgent.
     display.show(Message(text, rank=Rank.MINOR if wait.seconds else Rank.URGENT))
-    for left in range(wait.seconds, 0, -_PROGRESS_SECONDS):
-        display.progress(
-            f"Waiting {left} s before {wait.subject}, until Patroni knows another member"
-        )
-        await asyncio.sleep(min(left, _PROGRESS_SECONDS))
+    for line, seconds in wait.intervals:
+        display.progress(line)
+        await asyncio.sleep(seconds)

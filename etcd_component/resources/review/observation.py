@@ -19,9 +19,9 @@ from etcd_component.observe.restore.restore_progress import with_progress
 from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.observe.restore.restore_source import FoundBackup, locate
 from etcd_component.plan.build import replan
-from etcd_component.plan.delivery.reachability import find_guarded_removal
 from etcd_component.plan.machines import sudo_logs
 from etcd_component.plan.monitor.build import plan_monitor
+from etcd_component.plan.patroni.departures import find_guarded_removal
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import dependent_units
 from etcd_component.preview.changes.summary import summarize

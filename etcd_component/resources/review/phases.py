@@ -24,7 +24,7 @@ from etcd_component.observe.drift import DriftObserver, has_recorded_logins
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.checks import BEFORE_CORRECTION, OF_MACHINES, CheckStage, run_stages
 from etcd_component.plan.delivery.early_edits import Evidence
-from etcd_component.plan.delivery.reachability import find_departures
+from etcd_component.plan.patroni.update_work import find_awaited
 from etcd_component.plan.recovery import is_recovery, waits_for_no_server
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import removals
@@ -234,7 +234,7 @@ class UpdateReview:
         pool.shutdown(wait=False)
         return PatroniBaseline(
             reading,
-            departures=find_departures(self._plan, plan),
+            departures=find_awaited(self._plan, plan),
             required_wait=partial(known_members.find_wait, plan, reading),
             ready_for_tls_change=Evidence(self._plan, plan).proven_scopes(),
             guarded_removal=observation.prepare_removal_check(self._plan, plan),

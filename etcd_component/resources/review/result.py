@@ -9,7 +9,8 @@ from dataclasses import dataclass
 
 from etcd_component.model import Delivery
 from etcd_component.plan.delivery.reachability_types import RemovalCheck
-from etcd_component.plan.patroni.types import Departure, Wait
+from etcd_component.plan.patroni.types import Departure, DepartureKind
+from etcd_component.plan.patroni.wait_types import Wait
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.shared.patroni.scope import ScopesReading
 
@@ -46,6 +47,11 @@ class PatroniBaseline:
     """Whether any step is a recovery, so that no client's server may fail the update."""
     object_to_disconnect: Callable[[bool], str] = lambda _: ""
     """A function that asks why Patroni's connections may not end, with True by a restart."""
+
+    @property
+    def restarts_beside_new_endpoints(self) -> bool:
+        """Whether a voter restarts in the update that gives another one a new endpoint."""
+        return any(e.change is DepartureKind.RESTART and e.unprobed for e in self.departures)
 
 
 @dataclass(frozen=True, slots=True, repr=False)

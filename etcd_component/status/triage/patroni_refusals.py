@@ -1,8 +1,8 @@
 """The rule that the closing Fix is not refused for Patroni's sake.
 
 An update or a defragmentation may take a serving voter away only if that cuts no Patroni off
-(`plan.patroni.rule`). This module passes what the status has seen to the judge and to the checks of
-that rule, and puts their cures first. No recovery is held up. Nothing here performs I/O.
+(`plan.patroni.rule`). This module describes the Fix and what the status has seen to
+`plan.patroni.dangers`, and puts the cures first. No recovery is held up. Nothing here performs I/O.
 """
 
 from collections.abc import Iterator, Sequence
@@ -12,18 +12,16 @@ from etcd_component.advice.database_servers import WITH_CONFIGURATION
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit, Manual, Step
 from etcd_component.advice.text import Text, capitalise, join
 from etcd_component.etcd_api.members import NOSPACE
-from etcd_component.etcd_api.quorum import can_spare_one
 from etcd_component.plan.delivery import login_verdicts, reachability, stored_logins, verification
 from etcd_component.plan.delivery import reachability_problems as problems
 from etcd_component.plan.delivery.login_verdicts import Patroni, Verdict
-from etcd_component.plan.delivery.reachability_types import Interruption
 from etcd_component.plan.observations import LoginsView
-from etcd_component.plan.patroni import judge
+from etcd_component.plan.patroni import dangers, judge
 from etcd_component.plan.patroni.instructions import name_scopes, setting_to_accept
-from etcd_component.plan.patroni.judge import Harm
 from etcd_component.plan.patroni.risk import RESUME
-from etcd_component.plan.patroni.types import DepartureKind
+from etcd_component.plan.patroni.types import Departure, DepartureKind
 from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.patroni import learners
 from etcd_component.shared.patroni.scope import Scope
 from etcd_component.ssh.diagnosis.failures import Failure, Kind
 from etcd_component.status.results import Report
@@ -66,7 +64,7 @@ def with_cure_first(steps: Sequence[Step], report: Report) -> list[Step]:
 
 
 def _find_refusals(steps: Sequence[Step], report: Report) -> Iterator[_Refusal]:
-    if not (report.has_quorum and report.postgres and report.postgres.reading.is_current):
+    if not (report.has_quorum and report.postgres):
         return
     edited = {each.parameter for each in steps if isinstance(each, Edit)}
     has_nospace = any(each.kind == NOSPACE for each in report.raised)
@@ -75,12 +73,48 @@ def _find_refusals(steps: Sequence[Step], report: Report) -> Iterator[_Refusal]:
     view, stopping = _logins_view(report), _stopping_voters(steps, report)
     changes_login = UP in steps and Operation.PASSWORD_ROTATION in report.situation.under_way
     restores = "etcd_restore" in edited
-    if UP in steps and (stopping or changes_login or restores):
-        yield from _silent_servers(view)
-    # etcd stores no pause under an alarm, and the update that ends the alarm needs none.
-    if not report.raised and (restores or (stopping and not can_spare_one(report.voters))):
-        yield from _outage(Harm.LONG_GAP if restores else Harm.BRIEF_GAP, view)
-    yield from _last_voters(stopping, view, report)
+    is_read = view.reading.is_current
+    # With unread keys, any other update may be the recovery that makes them readable again.
+    if not (is_read or ((DEFRAG in steps or edited & _RESTART_ALL) and not report.raised)):
+        return
+    work = dangers.Work(
+        [Departure(DepartureKind.STOP, (name,)) for name in stopping],
+        report.voters,
+        stops_all=restores,
+    )
+    ends_tokens = UP in steps and (stopping or changes_login or restores)
+    members = [row.observed for row in report.rows]
+    voters = {each.name: each.address for each in members if each.is_voter and each.healthy}
+    facts = dangers.PatroniFacts(
+        view.reading,
+        [*report.cluster.patroni_clients.values()],
+        # An update hides or promotes the stack's own learners before it stops a voter.
+        [row.observed for row in report.rows if row.declared is None],
+        _find_silent(view) if ends_tokens else (),
+        reachability.from_probes(view, voters),
+    )
+    for danger in dangers.protected(dangers.find(work, facts), report.cluster.accept_demotion):
+        # etcd stores no pause under an alarm, and the update that ends the alarm needs none.
+        if not (report.raised and isinstance(danger, dangers.Outage | dangers.VisibleLearner)):
+            yield _describe(danger, view, report)
+
+
+def _describe(danger: dangers.Danger, view: LoginsView, report: Report) -> _Refusal:
+    match danger:
+        case dangers.UnreadKeys(scopes):
+            words = f"correct why Patroni's keys cannot be read ({view.reading.doubt})"
+            return _Refusal(
+                "it could cost Patroni its primary", scopes, [Manual(Action.LOOK, words)]
+            )
+        case dangers.FailingLogins() | dangers.SilentServers():
+            return _silent_servers(view, danger.patronis)
+        case dangers.Outage(scopes):
+            return _outage(scopes)
+        case dangers.VisibleLearner(scopes, learner):
+            reason = f"Patroni can pick the learner {learner.name}"
+            return _Refusal(reason, scopes, learners.advise_on_unmanaged(learner).steps)
+        case dangers.LastVoter():
+            return _last_voter(danger, view, report)
 
 
 def _stopping_voters(steps: Sequence[Step], report: Report) -> list[str]:
@@ -120,19 +154,21 @@ def _logins_view(report: Report) -> LoginsView:
     )
 
 
-def _silent_servers(view: LoginsView) -> Iterator[_Refusal]:
+def _find_silent(view: LoginsView) -> list[Patroni]:
     # The status asks for no stored logins, so leave out the Patronis that a server has shown.
     reports = (each for of_client in view.reports.values() for each in of_client.values())
     shown = {(each.prefix, each.name) for each in verification.own_programs(reports)}
-    silent = [
+    return [
         each
         for each in login_verdicts.judge_patronis(view, *view.prefixes.values())
         if each.verdict is Verdict.SILENT and (each.scope.prefix, each.member.name) not in shown
     ]
-    if silent:
-        found = stored_logins.object_to_silent(view, silent)
-        cure = dict.fromkeys(step for each in silent for step in _advise_on_server(each, view))
-        yield _Refusal(found.text, found.scopes, [*cure], stored_logins.ways_past_silent(silent))
+
+
+def _silent_servers(view: LoginsView, silent: list[Patroni]) -> _Refusal:
+    found = stored_logins.object_to_silent(view, silent)
+    cure = dict.fromkeys(step for each in silent for step in _advise_on_server(each, view))
+    return _Refusal(found.text, found.scopes, [*cure], stored_logins.ways_past_silent(silent))
 
 
 def _advise_on_server(patroni: Patroni, view: LoginsView) -> Iterator[Step]:
@@ -149,32 +185,22 @@ def _advise_on_server(patroni: Patroni, view: LoginsView) -> Iterator[Step]:
         yield from problems.advise_on_unlisted_primary(address).steps
 
 
-def _outage(harm: Harm, view: LoginsView) -> Iterator[_Refusal]:
-    if exposed := judge.harmed(harm, view.reading):
-        scopes = name_scopes(exposed)
-        pause = Text(
-            "run `patronictl pause --wait` on a database server of {scopes} ({how})",
-            scopes=scopes,
-            how=WITH_CONFIGURATION,
-        )
-        reason = "etcd has no quorum meanwhile, so Patroni could demote its primary"
-        resume = Manual(Action.OTHER, RESUME)
-        yield _Refusal(reason, exposed, [Manual(Action.OTHER, pause)], afterwards=[resume])
+def _outage(scopes: Sequence[Scope]) -> _Refusal:
+    pause = Text(
+        "run `patronictl pause --wait` on a database server of {scopes} ({how})",
+        scopes=name_scopes(scopes),
+        how=WITH_CONFIGURATION,
+    )
+    reason = "etcd has no quorum meanwhile, so Patroni could demote its primary"
+    resume = Manual(Action.OTHER, RESUME)
+    return _Refusal(reason, scopes, [Manual(Action.OTHER, pause)], afterwards=[resume])
 
 
-def _last_voters(stopping: Sequence[str], view: LoginsView, report: Report) -> Iterator[_Refusal]:
-    members = (row.observed for row in report.rows)
-    voters = {each.name: each.address for each in members if each.is_voter and each.healthy}
-    seen = reachability.from_probes(view, voters)
-    for name in stopping:
-        if not (endangered := seen.endangered_by(Interruption(DepartureKind.STOP, (name,)))):
-            continue
-        scopes = tuple(dict.fromkeys(each.scope for each in endangered))
-        at_risk = replace(view, reading=replace(view.reading, scopes=scopes))
-        silent = next(_silent_servers(at_risk), None)
-        yield _Refusal(
-            problems.describe_all(endangered),
-            scopes,
-            silent.cure if silent else problems.advise_all(endangered).steps,
-            [*problems.advise_on_pause("", is_brief=not report.raised)],
-        )
+def _last_voter(danger: dangers.LastVoter, view: LoginsView, report: Report) -> _Refusal:
+    at_risk = replace(view, reading=replace(view.reading, scopes=tuple(danger.scopes)))
+    if silent := _find_silent(at_risk):
+        cure = _silent_servers(at_risk, silent).cure
+    else:
+        cure = problems.advise_all(danger.patronis).steps
+    pause = [*problems.advise_on_pause("", is_brief=not report.raised)]
+    return _Refusal(problems.describe_all(danger.patronis), danger.scopes, cure, pause)

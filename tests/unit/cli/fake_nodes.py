@@ -24,6 +24,7 @@ class Nodes:
         self.change("etcd-1", is_leader=True)
         self.calls, self.on_defrag, self.has_alarm = [], lambda name: None, True
         self.ages = dict.fromkeys(self.members, 1000)
+        self.new_ports = set()
 
     def change(self, name, **values):
         self.members[name] = replace(self.members[name], **values)
@@ -38,7 +39,8 @@ class Nodes:
             return json.dumps({"revision": 1, "scopes": []})
         command, name = words[0], words[words.index("--name") + 1]
         if command == "endpoint":
-            state = Endpoint(self.ages[name], False, tuple(self.members), self.has_alarm)
+            has_changed = name in self.new_ports
+            state = Endpoint(self.ages[name], has_changed, tuple(self.members), self.has_alarm)
             return json.dumps(asdict(state))
         assert json.loads(stdin.splitlines()[0])["password"] not in " ".join(words)
         if command == "space":

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 import pulumi
 
@@ -110,7 +111,9 @@ def _join(
     voters: dict[str, StepCommand] = {}
     for name in filter(instances.__contains__, (each.name for each in context.cluster.voters)):
         # With `--replace`, the engine makes the member leave as soon as this step is registered.
-        wait = wait_before(context.plan, context.patroni, DepartureKind.REPLACEMENT, after, name)
+        wait = pulumi.ResourceOptions()
+        for change in (DepartureKind.REPLACEMENT, DepartureKind.REJOIN):
+            wait = wait.merge(wait_before(context.plan, context.patroni, change, after, name))
         voters[name] = member.join(instances[name], bootstrap, after, wait)
     return {
         name: voters.get(name) or member.join(instance, bootstrap, [*after, *voters.values()])
@@ -155,13 +158,18 @@ def _roll_out(
     plan = context.plan
     rollouts: dict[str, StepCommand] = {}
     trust = TrustGuard(context, restarts=True)
-    patroni_wait = wait_before(plan, context.patroni, DepartureKind.RESTART, joined)
+    before_restart = partial(wait_before, plan, context.patroni, DepartureKind.RESTART)
+    # Patroni can learn of a member's new port only after that member's rollout, so each restart
+    # then has a wait of its own.
+    has_new_endpoints = context.patroni and context.patroni.restarts_beside_new_endpoints
+    shared_wait = None if has_new_endpoints else before_restart(joined)
     for name in filter(instances.__contains__, names_of(plan.restart_order)):
         previous = [] if plan.bootstrap.is_first_attempt else list(rollouts.values())
         order = ordering.after([*restored, *previous])
         # `trust` and `patroni_wait` protect Patroni's connection to a voter that serves clients. An
         # update that only repairs (`plan.deferral`) restarts no such voter, so it needs neither.
         if not plan.deferral:
+            patroni_wait = shared_wait or before_restart([*joined, *previous], name)
             order = order.merge(trust.check_before(name, [*joined, *previous])).merge(patroni_wait)
         rollouts[name] = member.roll_out(instances[name], joined, order)
     return rollouts

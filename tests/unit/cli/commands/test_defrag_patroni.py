@@ -64,10 +64,11 @@ def defrag(fake, monkeypatch, capsys):
         founders=3,
         **fields,
     ):
-        visits, waits = [], []
+        visits, waits = [], {}
 
         def sleep(seconds):
-            waits.append((seconds, [*fake.defragmented]))
+            done = (*fake.defragmented,)
+            waits[done] = waits.get(done, 0) + seconds
             fake.ages = {name: age + seconds for name, age in fake.ages.items()}
 
         def visit(login, requests):
@@ -99,7 +100,10 @@ def defrag(fake, monkeypatch, capsys):
         status = run("defrag", "test", *flags, state=applied)[0]
         text = " ".join("".join(capsys.readouterr()).split())
         return SimpleNamespace(
-            ends=(status, len(fake.defragmented)), text=text, visits=visits, waits=waits
+            ends=(status, len(fake.defragmented)),
+            text=text,
+            visits=visits,
+            waits=[(seconds, [*done]) for done, seconds in waits.items()],
         )
 
     return sweep
@@ -143,6 +147,19 @@ def test_the_only_known_voter_waits_until_patroni_knows_another(defrag, fake):
     result = defrag(version="3.6.5", founders=1)
     assert (result.ends, result.waits) == ((0, 3), [(300, ["etcd-2", "etcd-3"])])
     assert "the defragmentation of etcd-1 waits 300 s, because Patroni in scope main" in result.text
+    assert "Waiting 270 s before the defragmentation of etcd-1" in result.text
+
+
+def test_a_voter_waits_after_the_other_founders_got_new_ports(defrag, fake):
+    fake.ages |= {"etcd-2": 30, "etcd-3": 10}
+    fake.new_ports = {"etcd-2", "etcd-3"}
+    assert defrag(version="3.6.5").waits == [(300, ["etcd-2", "etcd-3"])]
+
+
+def test_no_voter_waits_in_a_pause(defrag, fake):
+    fake.ages = dict.fromkeys(fake.ages, 0)
+    result = defrag(version="3.6.5", founders=1, reading=with_scope(is_paused=True))
+    assert (result.ends, result.waits) == ((0, 3), [])
 
 
 def test_a_voter_waits_for_the_one_that_a_primary_reaches_behind_a_firewall(defrag, fake):

@@ -15,6 +15,7 @@ from etcd_component.observe.clients import client_servers
 from etcd_component.plan.delivery import early_edits, invalidations
 from etcd_component.plan.patroni import known_members
 from etcd_component.plan.patroni.judge import Harm
+from etcd_component.plan.patroni.update_work import find_awaited
 from etcd_component.preview.changes import deliveries, summary
 from etcd_component.preview.changes.clients import announce_connection_resets, notices
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -314,9 +315,10 @@ def test_a_delivery_lifts_no_refusal_about_addresses():
 def test_a_delivery_shortens_no_wait():
     def seconds(client):
         model = used(6, clients=(client,))
-        (plan,) = review(replace(model, instances=model.instances[3:]), clients=(client,)).clusters
+        stack = review(replace(model, instances=model.instances[3:]), clients=(client,))
+        (plan,) = stack.clusters
         scopes = known_members.scopes_to_wait_for(plan, ScopesReading((served(),)))
-        return known_members.longest_wait(plan.departures, scopes, {}).seconds
+        return known_members.longest_wait(find_awaited(stack, plan), scopes, {}).seconds
 
     assert seconds(HOSTED) == seconds(PG) >= 300
 

@@ -3,6 +3,7 @@
 from contextlib import nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
@@ -11,17 +12,11 @@ from etcd_component.observe.clients import known_members, reconnects, scopes, vo
 from etcd_component.observe.clients import stored_logins as observer
 from etcd_component.plan import recovery
 from etcd_component.plan.checks import CheckStage, run_stages
-from etcd_component.plan.delivery import reachability_problems, stored_logins
-from etcd_component.plan.delivery.reachability import (
-    find_departures,
-    find_guarded_removal,
-    find_interruptions,
-)
-from etcd_component.plan.delivery.reachability_types import Interruption
+from etcd_component.plan.delivery import reachability_problems
 from etcd_component.plan.delivery.tokens import stopping_voters
 from etcd_component.plan.observations import PatroniView
-from etcd_component.plan.patroni import departures
-from etcd_component.plan.patroni.types import DepartureKind
+from etcd_component.plan.patroni import dangers, update_work
+from etcd_component.plan.patroni.departures import find_guarded_removal
 from etcd_component.plan.types import UnfinishedDestroy
 from etcd_component.resources.messages import display
 from etcd_component.resources.review import observation
@@ -178,7 +173,7 @@ def behind_firewalls(name, **settings):
     """Return the step, the voters that go and those that remain, of each further departure."""
     make, run = EDITS[name]
     stack = observe(make(**settings), **run)
-    found = [each for each in find_departures(stack, *stack.clusters) if each.firewalled]
+    found = [each for each in update_work.find_awaited(stack, *stack.clusters) if each.firewalled]
     return {(each.change.value, *each.going, *each.others) for each in found}
 
 
@@ -305,16 +300,21 @@ def test_a_silent_server_is_named_once_by_the_check_of_its_login(world):
     assert [*stack.refusals] == [Code("stored-login-silent")]
 
 
+def dangers_of(stack, kind):
+    (plan,) = stack.clusters
+    found = dangers.find(update_work.describe(stack, plan), update_work.gather_facts(stack, plan))
+    return [each for each in found if isinstance(each, kind)]
+
+
 def restore(survivor=""):
     return SimpleNamespace(wanted=SimpleNamespace(survivor=survivor, done_on=()))
 
 
 def test_beside_the_restore_of_a_writable_cluster_only_a_removal_counts(world):
     def objections(stack):
-        stack = with_plan(observe(stack), restore=restore(), departures=())
-        (plan,) = stack.clusters
-        found = reachability_problems.objections(stack, plan, recovery.classify(stack, plan))
-        return [each.text for each in found]
+        stack = with_plan(observe(stack), restore=restore())
+        found = dangers_of(stack, dangers.LastVoter)
+        return [reachability_problems.object_to(each, "").text for each in found]
 
     assert not objections(edit(**RESTART))
     assert objections(of_members(1, 2, 4)) == refusal_of("removal")
@@ -436,7 +436,8 @@ def test_only_an_ordinary_removal_beside_a_patroni_with_hosts_is_guarded():
     assert not is_guarded(edit(last={"lost": True}))
     assert not is_guarded(EDITS["change of the endpoint"][0]())
     assert not is_guarded(of_members(1, 2, clients=(replace(CLIENT, delivery=None),)))
-    recovering = with_plan(removal, restore=restore(survivor="etcd-1"))
+    assert not is_guarded(with_plan(removal, restore=restore()))
+    recovering = with_plan(removal, pki=replace(removal.clusters[0].pki, expired_ca=Mock()))
     assert is_guarded(recovering)
     down = PatroniView(ScopesReading(), down=frozenset({"etcd-3"}))
     assert not is_guarded(having_seen(recovering, patroni={"etcd": down}))
@@ -475,8 +476,7 @@ def test_a_patroni_that_could_open_no_new_connection_keeps_its_old_ones(world, c
 
 def interruptions(stack, **run):
     stack = observe(stack, **run)
-    (plan,) = stack.clusters
-    return [step for step, _ in find_interruptions(stack, plan, recovery.classify(stack, plan))]
+    return update_work.describe(stack, *stack.clusters).ordinary
 
 
 @pytest.mark.usefixtures("world")
@@ -484,7 +484,7 @@ def interruptions(stack, **run):
 def test_each_voter_is_interrupted_in_one_way(name):
     make, run = EDITS[name]
     assert [
-        each.change.value for each in interruptions(make(), **run) if "etcd-3" in each.voters
+        each.change.value for each in interruptions(make(), **run) if "etcd-3" in each.going
     ] == [name]
 
 
@@ -499,11 +499,8 @@ def test_a_moved_or_promoted_voter_arrives_before_a_removal():
     for before, after in ((state(), moved), (learner_state(), model())):
         stack = stack_plan_of(before, replace(after, instances=after.instances[1:]))
         stack = with_third_plan(stack, was_hidden=False)
-        plan = stack.clusters[0]
-        stack = with_plan(stack, departures=tuple(departures.find_all(plan)))
-        assert interruptions(stack)[-1] == Interruption(
-            DepartureKind.REMOVAL, ("etcd-1",), arriving=("etcd-3",)
-        )
+        last = interruptions(stack)[-1]
+        assert (str(last), last.unprobed) == ("the removal of etcd-1", ("etcd-3",))
 
 
 def test_an_update_warns_at_once_of_all_but_a_removal(world):
@@ -517,27 +514,28 @@ def test_a_wrong_login_does_not_hide_a_firewall(world):
     assert judged("removal") == refusal_of("removal")
 
 
-def test_an_objection_names_only_the_servers_of_its_scope(world, monkeypatch):
+@pytest.mark.usefixtures("world")
+def test_an_objection_names_only_the_servers_of_its_scope():
     stack = observe(of_members(1, 2))
     (plan,) = stack.clusters
-    steps = recovery.classify(stack, plan)
-    ((step, seen),) = find_interruptions(stack, plan, steps)
-    own = next(each for each in seen.reaches if each.address == PRIMARY)
+    facts = update_work.gather_facts(stack, plan)
+    own = next(each for each in facts.reach.reaches if each.address == PRIMARY)
     other = replace(own, scope=replace(own.scope, prefix="/pg/other/"), address="elsewhere")
-    both = [(step, replace(seen, reaches=[own, other]))]
-    monkeypatch.setattr(reachability_problems.reachability, "find_interruptions", lambda *_: both)
-    found = reachability_problems.objections(stack, plan, steps)
-    assert ["elsewhere" in each.text for each in found] == [False, True]
+    facts = replace(facts, reach=replace(facts.reach, reaches=[own, other]))
+    found = dangers.find(update_work.describe(stack, plan), facts)
+    texts = [reachability_problems.object_to(each, "").text for each in found]
+    assert ["elsewhere" in each for each in texts] == [False, True]
 
 
-def test_a_wrong_login_is_objected_to_unless_the_update_only_restores_the_stacks_own(world):
+def test_a_wrong_login_is_objected_to_unless_the_update_only_restores_the_stacks_own(
+    world, monkeypatch
+):
     with_wrong_login(world)
     stack = observe(edit(**RESTART))
 
     def objections(**steps):
-        return [
-            *stored_logins.objections(stack, *stack.clusters, recovery.ClassifiedSteps(**steps))
-        ]
+        monkeypatch.setattr(recovery, "classify", lambda *_: recovery.ClassifiedSteps(**steps))
+        return dangers_of(stack, dangers.FailingLogins)
 
     assert objections(is_cure=True)
     assert not objections(restores_login=True)

@@ -7,7 +7,6 @@ import pytest
 
 from etcd_component.plan.delivery import reachability, reachability_problems
 from etcd_component.plan.delivery.reachability_types import (
-    Interruption,
     Obstacle,
     Reach,
     Reachability,
@@ -41,9 +40,6 @@ REMOVAL = Departure(
     DepartureKind.REMOVAL,
     going=("etcd-3",),
     others={"etcd-1": None, "etcd-2": None},
-    founders=frozenset(),
-    arriving=frozenset(),
-    delays_recovery=False,
 )
 
 
@@ -203,7 +199,7 @@ def test_a_voter_that_is_down_is_neither_reached_nor_missed():
 )
 def test_a_removal_waits_until_patroni_knows_a_voter_that_it_reaches(seen, serving, waits):
     endpoints = {"etcd-1": Endpoint(1000, serving=tuple(serving)), "etcd-2": Endpoint(10)}
-    check = RemovalCheck(reachability.removal_step(REMOVAL, ()), Reachability([seen]), endpoints)
+    check = RemovalCheck(REMOVAL, Reachability([seen]), endpoints)
     assert (compute_wait_after_check(REMOVAL, check) is not None) is waits
 
 
@@ -235,7 +231,7 @@ def test_a_learner_that_is_adopted_is_not_probed():
 
 
 def test_no_new_voter_is_awaited_for_a_patroni_that_was_not_checked():
-    step = Interruption(DepartureKind.REMOVAL, ("etcd-3",), arriving=("etcd-4",))
+    step = Departure(DepartureKind.REMOVAL, ("etcd-3",), unprobed=("etcd-4",))
     assert reachability.is_decided_later(step, reach([3], [1, 2]))
     assert not reachability.is_decided_later(step, unchecked(Obstacle.SERVER_FAILS))
 
@@ -257,7 +253,7 @@ def test_only_what_no_check_can_see_is_warned_of_if_a_serving_voter_goes(
     obstacle, voters, warnings
 ):
     step, seen = (
-        Interruption(DepartureKind.REMOVAL, voters),
+        Departure(DepartureKind.REMOVAL, voters),
         Reachability([], [unchecked(obstacle)]),
     )
     assert len([*reachability_problems.warn_of_unseen(*edit().clusters, step, seen)]) == warnings

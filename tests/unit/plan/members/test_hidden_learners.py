@@ -9,11 +9,12 @@ from etcd_component.etcd_api.hidden_urls import UrlForm
 from etcd_component.model.defrag import Defrag
 from etcd_component.plan import operations
 from etcd_component.plan.machines import unreachable
+from etcd_component.plan.patroni import departures
 from etcd_component.plan.types import names_of
 from etcd_component.preview.changes import instances
 from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.demotions import PG
-from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
 from tests.unit.helpers.program.recording import cluster, node, record, recorded
 from tests.unit.helpers.state.half_done import exported, interrupted
 from tests.unit.helpers.state.learners import learners_advertising
@@ -195,5 +196,6 @@ def test_a_promotion_restarts_the_learner_and_no_voter():
 
 def test_patroni_cannot_know_a_hidden_learner_before_its_promotion():
     promoted = cluster(4, clients=(PG,))
-    (removal,) = plan_of(hidden(), replace(promoted, instances=promoted.instances[1:])).departures
-    assert "etcd-4" in removal.arriving
+    stack = stack_plan_of(hidden(), replace(promoted, instances=promoted.instances[1:]))
+    (removal,) = departures.find_all(stack, *stack.clusters)
+    assert "etcd-4" in removal.history.arriving

@@ -4,12 +4,15 @@ The commands run from their entry points. Only etcd's answers and the database s
 """
 
 import re
+import ssl
 from copy import deepcopy
 from dataclasses import dataclass, replace
 from functools import cache
+from unittest.mock import patch
 
 import pytest
 
+from etcd_component.advice.remedy import UP, Edit
 from etcd_component.cli.commands import destroy
 from etcd_component.model import Restore, User
 from etcd_component.observe import edit
@@ -22,12 +25,19 @@ from etcd_component.render.delivery import request
 from etcd_component.render.desired_state import cluster_document
 from etcd_component.resources.review import observation
 from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import LOOK
+from etcd_component.shared.values.sizes import MIB
+from etcd_component.state.decoding import under_way
 from etcd_component.state.last_update import parse
 from etcd_component.state.records.pki import CertificateRecord
+from etcd_component.status.analysis import analyze
+from etcd_component.status.clients import with_clients
 from etcd_component.status.collect import access, desired, leaders, nodes, servers, stored_scopes
 from etcd_component.status.collect.scopes import ScopeReader
+from etcd_component.status.postgres import with_postgres
+from etcd_component.status.triage.patroni_refusals import with_cure_first
 from tests.unit.cli.fake_nodes import Nodes
 from tests.unit.cli.stacks import FOREIGN, run, state_of
 from tests.unit.helpers.agent_calls import answer_calls
@@ -40,27 +50,47 @@ from tests.unit.helpers.source_code import PACKAGE
 from tests.unit.helpers.state import half_done
 from tests.unit.helpers.state.exported import with_client_certificates
 from tests.unit.resources.delivery.logins import CLIENT, RESTART, model, state
+from tests.unit.status import observations
 
 # `restart` and `defrag` are those of the only voter. `removal` takes one of three voters away,
-# `move` gives two of three a new address, and `logins` adds a user.
+# `move` gives two of three a new address, and `logins` adds a user. `status` is refused if its Fix
+# of a higher quota for the only voter gets other steps first. It advises a recovery before that in
+# a cluster without a quorum, and cannot see an undeclared scope whose keys are unread.
+# In a row `half_*`, that operation is half done, a quorum serves, and the keys cannot be read.
+# `early` is a refusal by the table of operations, which comes before the judge. The deletion of a
+# half-adopted cluster returns it, and so stops no member for good.
 TABLE = """
-situation         restart  removal  move     logins   restore  deletion destroy  defrag
-running           refused  -        refused  -        refused  refused  refused  refused
-paused            -        -        -        -        -        -        -        -
-failsafe          -        -        -        -        refused  refused  refused  -
-failsafe_of_5     -        -        -        -        refused  refused  refused  -
-late              refused  -        refused  -        refused  refused  refused  refused
-only_replicas     -        -        -        -        -        refused  refused  -
-unreadable_keys   refused  refused  refused  refused  refused  refused  refused  refused
-undeclared_unread refused  refused  refused  refused  refused  refused  refused  refused
-no_quorum         refused  refused  -        refused  -        -        -        refused
-two_dead_machines refused  refused  refused  refused  refused  -        -        refused
-one_cut_off_voter refused  refused  refused  refused  refused  refused  refused  refused
-alarm             refused  -        refused  -        -        refused  refused  -
-silent_server     refused  refused  refused  refused  refused  refused  refused  refused
-unlisted_primary  refused  refused  refused  refused  refused  refused  refused  refused
-unlisted_replica  refused  -        refused  -        refused  refused  refused  refused
-accepted          -        -        -        -        -        -        -        -
+situation              restart removal move    logins  restore deletion destroy defrag  status
+running                refused -       refused -       refused refused  refused refused refused
+paused                 -       -       -       -       -       -        -       -       -
+failsafe               -       -       -       -       refused refused  refused -       -
+failsafe_of_5          -       -       -       -       refused refused  refused -       -
+late                   refused -       refused -       refused refused  refused refused refused
+only_replicas          -       -       -       -       -       refused  refused -       -
+unreadable_keys        refused refused refused refused refused refused  refused refused refused
+undeclared_unread      refused refused refused refused refused refused  refused refused -
+no_quorum              refused refused -       refused -       -        -       refused -
+two_dead_machines      refused refused refused refused refused -        -       refused -
+one_cut_off_voter      refused refused refused refused refused refused  refused refused -
+alarm                  refused -       refused -       -       refused  refused -       -
+silent_server          refused refused refused refused refused refused  refused refused refused
+unlisted_primary       refused refused refused refused refused refused  refused refused refused
+unlisted_replica       refused -       refused -       refused refused  refused refused refused
+accepted               -       -       -       -       -       -        -       -       -
+half_create            -       refused -       -       -       refused  refused refused -
+half_grow              refused refused refused refused refused refused  refused refused refused
+half_shrink            refused refused refused refused refused refused  refused refused refused
+half_restart           refused refused refused refused refused refused  refused refused refused
+half_upgrade           refused refused refused refused refused refused  refused refused refused
+half_downgrade         refused refused refused refused refused refused  refused refused refused
+half_ca-rotation       refused refused refused refused refused refused  refused refused refused
+half_password-rotation refused early   refused refused refused refused  refused refused refused
+half_move              refused refused refused refused refused refused  refused refused refused
+half_rejoin            refused refused refused refused refused refused  refused refused refused
+half_restore           refused early   early   refused refused refused  refused refused -
+half_adoption          refused early   early   refused early   -        refused refused refused
+half_repair            refused refused refused refused refused refused  refused refused refused
+half_destroy           -       refused -       -       -       refused  refused refused -
 """
 
 
@@ -94,6 +124,7 @@ class Situation:
     silent: tuple = ()
     clients: tuple = (CLIENT,)
     accepted: tuple = ()
+    under_way: Operation | None = None
 
 
 DEAD, REJECTS = ObservedMember(), ObservedMember(error="bad certificate", reached=True)
@@ -115,11 +146,20 @@ SITUATIONS = {
     "unlisted_replica": Situation(clients=listing(PRIMARY)),
     "accepted": Situation(silent=(PRIMARY,), accepted=("main",)),
 }
+ON_NODES_ONLY = {Operation.DEFRAG, Operation.HAND_BACK}
+HALF_DONE = {*INTERRUPTIBLE, Operation.REPAIR} - ON_NODES_ONLY
+SITUATIONS |= {
+    f"half_{each.value}": Situation(error="wrong password", under_way=each) for each in HALF_DONE
+}
 
 
 @cache
 def exported(size, **settings):
     return state_of(recorded(model(size, **settings)))
+
+
+class RefusedEarlyError(Exception):
+    """An update is refused, but not for Patroni's sake."""
 
 
 class Commands:
@@ -134,6 +174,9 @@ class Commands:
         }
         self._nodes = Nodes(1)
         answer_calls(monkeypatch, self._nodes.run_agent)
+        if situation.under_way:
+            half = frozenset({situation.under_way})
+            self._patch(under_way, "operations", lambda *_, **__: half)
         self._fake_etcd()
         self._fake_machines()
 
@@ -164,16 +207,37 @@ class Commands:
 
     def defrag(self):
         stored = exported(1, **self._settings)
+        self._nodes.has_alarm = bool(self._situation.alarms)
+        with patch.object(desired, "read", return_value=[self._formed(stored)]):
+            run("defrag", "test", state=stored)
+        return not self._nodes.defragmented
+
+    def status(self):
+        seen = self._situation
+        self._patch(ssl, "PEM_cert_to_DER_cert", str.encode)
+        observed = observations.healthy(self._formed(exported(1, **self._settings)))
+        full = {"size": 7000 * MIB, "in_use": 7000 * MIB}
+        observed = observations.with_status(
+            observed, 1, **full | ({} if seen.has_quorum else observations.NO_LEADER)
+        )
+        if seen.alarms:
+            observed = observations.with_nospace(observed)
+        reading = ScopesReading(error=seen.error) if seen.error else ScopesReading((seen.scope,))
+        asked = servers.observe(observed.cluster.hosted, tries_login=False)
+        observed = replace(observed, servers=asked)
+        report = with_postgres(analyze(observed), observed, reading, "")
+        report = with_clients(report, observed, reading, "")
+        steps = [Edit("etcd_quota", "12GiB"), UP]
+        return with_cure_first(steps, report) != steps
+
+    def _formed(self, stored):
         (formed,) = desired.read(stored["deployment"], "test")
         bundle = ClientBundle("etcd", "main", "patroni", PREFIX, (), "old", "ca", "a1", "key")
         hosted = tuple(
             servers.HostedClient(each, request(bundle, each.delivery, LOOK))
             for each in self._situation.clients
         )
-        self._patch(desired, "read", lambda *_: [replace(formed, hosted=hosted)])
-        self._nodes.has_alarm = bool(self._situation.alarms)
-        run("defrag", "test", state=stored)
-        return not self._nodes.defragmented
+        return replace(formed, hosted=hosted)
 
     def _update(self, size, *models):
         return self.update_from(state(size=size, **self._settings), *models)
@@ -182,7 +246,8 @@ class Commands:
         stack = edit.observe(stack_plan_of(previous, *models))
         stack = observation.try_patroni_logins(stack)
         refusals = run_stages(stack, CheckStage.EDIT, CheckStage.STORED_LOGINS).refusals
-        assert all("demotion" in str(each) for each in refusals), refusals
+        if not all("demotion" in str(each) for each in refusals):
+            raise RefusedEarlyError(refusals)
         return bool(refusals)
 
     def _fake_etcd(self):
@@ -232,14 +297,43 @@ class Commands:
         self._patch(logins, "problem", lambda _: "")
 
 
+def outcome(command):
+    try:
+        return "refused" if command() else "-"
+    except RefusedEarlyError:
+        return "early"
+
+
 (_, *COMMANDS), *ROWS = (line.split() for line in TABLE.strip().splitlines())
 
 
 @pytest.mark.parametrize(("name", "expected"), [pytest.param(a, b, id=a) for a, *b in ROWS])
 def test_each_command_in_each_situation(name, expected, monkeypatch):
     commands = Commands(SITUATIONS[name], monkeypatch)
-    found = {each: "refused" if getattr(commands, each)() else "-" for each in COMMANDS}
+    found = {each: outcome(getattr(commands, each)) for each in COMMANDS}
     assert found == dict(zip(COMMANDS, expected, strict=True))
+
+
+def test_the_table_has_a_row_for_each_situation():
+    assert {name for name, *_ in ROWS} == {*SITUATIONS}
+
+
+@pytest.mark.parametrize(
+    ("operation", "is_refused"),
+    [(Operation.CREATE, False), (Operation.DESTROY, False), (Operation.SHRINK, True)],
+)
+def test_a_create_or_a_destroy_that_has_left_no_credentials_keeps_a_way_out(
+    operation, is_refused, monkeypatch
+):
+    commands = Commands(Situation(under_way=operation), monkeypatch)
+    monkeypatch.setattr(desired, "build_if_formed", lambda _: None)
+    assert (commands.destroy(), commands.deletion()) == (is_refused, is_refused)
+
+
+def test_a_failed_create_is_destroyed_beside_a_quorum_that_has_no_scope(monkeypatch):
+    commands = Commands(Situation(error="no such user", under_way=Operation.CREATE), monkeypatch)
+    monkeypatch.setattr(stored_scopes, "read_from", lambda *_: ScopesReading(is_stale=True))
+    assert (commands.destroy(), commands.deletion()) == (False, False)
 
 
 def test_a_half_done_removal_excuses_no_deletion(monkeypatch):

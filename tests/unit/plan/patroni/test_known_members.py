@@ -1,21 +1,23 @@
 """An update waits before it takes away the last member that Patroni is sure to know."""
 
 from dataclasses import replace
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 import pytest
 
 from etcd_component.advice.message import Rank
-from etcd_component.etcd_api.members import NOSPACE
+from etcd_component.etcd_api.members import CORRUPT, NOSPACE
+from etcd_component.observe.clients import known_members as observer
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import departures, known_members
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.endpoint import Endpoint
 from etcd_component.state.records.stack import ResourceRecord
 from tests.unit.helpers.codes import Code
-from tests.unit.helpers.plan.checking import having_seen
+from tests.unit.helpers.model.models import with_instance
+from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.demotions import grown, of_members, scope
-from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import node
 
 ALL = ("etcd-1", "etcd-2", "etcd-3")
@@ -30,9 +32,16 @@ def announced(after, *, founders=1, reading=MAIN, second=YOUNG, third=YOUNG, tai
     stack = having_seen(
         replace(stack, previous=replace(stack.previous, resources=tuple(members))),
         patroni={"etcd": PatroniView(reading, **view)},
-        endpoints={"etcd": seen},
     )
+    with patch.object(observer, "ask_members", lambda _, e: {n: seen[n] for n in seen if n in e}):
+        stack = observer.observe_for_preview(in_run(stack, is_preview=True))
     return [*known_members.warn_of_waits(stack)]
+
+
+def awaited(before, after, **changes):
+    stack = stack_plan_of(before, after)
+    plan = replace(*stack.clusters, **changes)
+    return [each for each in departures.find_all(stack, plan) if each.may_need_wait]
 
 
 def waits(**values):
@@ -49,6 +58,7 @@ MORE_QUOTA = {"quota_bytes": 2 * THREE.settings.quota_bytes}
 EDITS = {
     "removal": WITHOUT_FIRST,
     "restart": of_members(1, 2, 3, log_level="debug"),
+    "rejoin": with_first(THREE, rejoin=1),
     "change of the endpoint": with_first(THREE, node=node("10.10.10.99")),
 }
 
@@ -70,6 +80,33 @@ def test_pulumi_replaces_the_only_known_member_once_another_is_old_enough():
     assert not announced(THREE, tainted=["etcd-1"], third=replace(YOUNG, age=330))
     assert not announced(THREE, tainted=["etcd-1"], founders=3)
     assert not announced(THREE, tainted=["etcd-2"])
+
+
+def test_a_rejoin_that_is_a_recovery_does_not_wait():
+    assert not announced(EDITS["rejoin"], down=frozenset({"etcd-1"}))
+    assert announced(EDITS["rejoin"], alarms=(CORRUPT,)) == [Code("departure-without-wait")]
+
+
+def test_a_restart_waits_after_the_other_founders_got_new_ports():
+    new, wait = (
+        replace(YOUNG, has_changed=True),
+        waits(subject="the restart of etcd-1", seconds=300),
+    )
+    assert announced(EDITS["restart"], founders=3, second=new, third=new) == [wait]
+    assert not announced(EDITS["restart"], founders=3, second=new)
+    assert not announced(EDITS["restart"], founders=3, second=new, third=replace(new, age=330))
+
+
+def test_a_restart_waits_for_the_new_ports_of_the_same_update():
+    after = with_instance(with_instance(EDITS["restart"], 2, client_port=2389), 3, client_port=2389)
+    assert announced(after, founders=3) == [waits(subject="the restart of etcd-1", seconds=330)]
+
+
+def test_only_a_pause_lifts_a_wait_and_only_that_for_a_brief_gap():
+    paused, failsafe = (ScopesReading((e,)) for e in (scope(paused=True), scope(is_failsafe=True)))
+    assert not announced(EDITS["restart"], reading=paused)
+    assert announced(EDITS["restart"], reading=failsafe) == [waits(seconds=300)]
+    assert announced(EDITS["rejoin"], reading=paused) == [waits(seconds=300)]
 
 
 def test_a_replacement_does_not_delay_the_cure_of_nospace():
@@ -108,9 +145,9 @@ def test_a_founder_counts_only_if_it_serves_at_its_first_endpoint():
 
 def test_after_an_adoption_only_an_adopted_member_waits_to_leave():
     def wait(after):
-        plan = replace(plan_of(grown(2), after), adoption=Mock())
+        planned = awaited(grown(2), after, adoption=Mock())
         seen = dict.fromkeys(ALL, YOUNG)
-        return known_members.longest_wait([*departures.find_all(plan)], MAIN.scopes, seen)
+        return known_members.longest_wait(planned, MAIN.scopes, seen)
 
     assert wait(WITHOUT_FIRST).seconds == 300
     assert not wait(of_members(1, 2))
@@ -118,7 +155,7 @@ def test_after_an_adoption_only_an_adopted_member_waits_to_leave():
 
 
 def test_the_survivor_of_a_restore_waits_for_new_members_with_the_names_of_founders():
-    planned = [*departures.find_all(replace(plan_of(grown(3), WITHOUT_FIRST), restore_number=1))]
+    planned = awaited(grown(3), WITHOUT_FIRST, restore_number=1)
     young, old = dict.fromkeys(ALL, YOUNG), dict.fromkeys(ALL, replace(YOUNG, age=330))
     assert known_members.longest_wait(planned, MAIN.scopes, young).seconds == 300
     assert not known_members.longest_wait(planned, MAIN.scopes, old)

@@ -11,16 +11,17 @@ import pulumi
 import pytest
 
 from etcd_component.observe.clients import known_members as observed
-from etcd_component.plan.patroni.departures import VoterHistory
-from etcd_component.plan.patroni.types import DepartureKind
+from etcd_component.plan.patroni.types import Departure, DepartureKind, VoterHistory
+from etcd_component.plan.patroni.update_work import find_awaited
 from etcd_component.resources.guards import known_members
 from etcd_component.resources.messages import primaries
 from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.errors import InspectionError
 from tests.unit.helpers.agent_calls import answer_calls
+from tests.unit.helpers.model.models import with_instance
 from tests.unit.helpers.plan.demotions import grown, of_members, scope
-from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import Recording, node, record
 
 THREE = of_members(1, 2, 3)
@@ -41,13 +42,15 @@ def update(monkeypatch):
             registered.append({name for _, name in [*recording.resources]})
 
         before = grown(size)
-        plan = plan_of(before, model)
+        stack = stack_plan_of(before, model)
+        (plan,) = stack.clusters
+        departures = [*find_awaited(stack, plan), *beside_the_plan]
         ask = partial(observed.find_wait, plan, reading)
 
         def program():
             current = known_members.run.current()
             current.state(ReviewedClusters)["etcd"] = ReviewResult(
-                patroni=PatroniBaseline(reading, [*plan.departures, *beside_the_plan], ask)
+                patroni=PatroniBaseline(reading, departures, ask)
             )
             current.failed.extend(failed)
 
@@ -65,6 +68,7 @@ def update(monkeypatch):
     [
         (of_members(4), "etcd-4-rollout", "etcd-ready"),
         (of_members(1, 2, 3, 4, log_level="debug"), "etcd-4-member", "etcd-1-rollout"),
+        (with_instance(THREE, 1, rejoin=1), "etcd-2-member", "etcd-1-member"),
         (replace(THREE, instances=(MOVED, *THREE.instances[1:])), "", "etcd-1-node"),
     ],
 )
@@ -76,19 +80,25 @@ def test_the_wait_lies_between_the_joins_and_the_step(update, model, done, held)
 
 def test_a_firewall_makes_a_restart_wait_although_a_founder_stays(update):
     model = of_members(1, 2, 3, 4, log_level="debug")
-    assert update(model, scope(), size=3) == (None, 0)
+    assert update(model, scope(), size=3)[0] is None
 
     reached = {each.name: each.node for each in model.instances[3:]}
-    history = VoterHistory.of_update(plan_of(grown(3), model))
-    restart = history.departure(DepartureKind.RESTART, ["etcd-1"], reached)
+    restart = Departure(DepartureKind.RESTART, ("etcd-1",), reached, firewalled=scope())
     registered, _ = update(model, scope(), size=3, beside_the_plan=[restart])
     assert {"etcd-4-member", "etcd-1-rollout"} & registered == {"etcd-4-member"}
 
 
+def test_a_restart_waits_after_the_rollouts_that_give_the_others_new_ports(update):
+    model = of_members(1, 2, 3, log_level="debug")
+    model = with_instance(with_instance(model, 1, client_port=2389), 2, client_port=2389)
+    registered, _ = update(model, scope(), size=3)
+    rollouts = {name for name in registered if name.endswith("-rollout")}
+    assert rollouts == {"etcd-1-rollout", "etcd-2-rollout"}
+
+
 def test_the_wait_for_a_replacement_delays_no_other_join(update):
     voters = {each.name: each.node for each in THREE.instances}
-    history = VoterHistory.of_update(plan_of(grown(1), THREE))
-    replacement = history.departure(DepartureKind.REPLACEMENT, ["etcd-1"], voters)
+    replacement = Departure.among(voters, DepartureKind.REPLACEMENT, ["etcd-1"], VoterHistory())
     registered, _ = update(THREE, scope(), beside_the_plan=[replacement])
     assert {"etcd-1-member", "etcd-2-member"} & registered == {"etcd-2-member"}
 
@@ -99,6 +109,10 @@ def test_a_failed_step_spares_the_wait_and_an_untargeted_one_does_not(update, mo
     monkeypatch.setattr(known_members, "ordering", ordering)
     registered, _ = update(of_members(2, 3), scope(), failed=failed)
     assert (registered is None) == bool(failed)
+
+
+def test_no_node_is_asked_before_a_restart_in_a_pause(update):
+    assert update(of_members(1, 2, 3, log_level="debug"), scope(paused=True)) == (None, 0)
 
 
 def test_without_patroni_no_node_is_asked(update):

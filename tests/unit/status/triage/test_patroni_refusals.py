@@ -5,6 +5,8 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Remedy
+from etcd_component.etcd_api.members import Member
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import Scope, ScopesReading, Server
 from etcd_component.shared.protocol.delivery import DeliveryReport, Probe, ProbeFailure
@@ -141,3 +143,12 @@ def test_a_primary_that_reaches_one_voter_gets_its_ports_first(well):
     failures = tuple(ProbeFailure(each, "timed out") for each in others)
     answer = replace(server(), probes=(Probe(reached=(first,), failures=failures),))
     assert steps_of(report(nearly_full(well), answer))[0].action is Action.OPEN_PORT
+
+
+def test_a_learner_that_patroni_can_pick_is_removed_before_a_restart(well):
+    found = report(nearly_full(well), server())
+    entry = Member(9, "stray", ("https://a:2380",), ("https://a:2379",), is_learner=True)
+    learner = replace(ObservedMember.from_entry(entry), error="", version="3.6.5")
+    row = replace(found.rows[-1], observed=learner, declared=None)
+    first, *_, edit, update = steps_of(replace(found, rows=(*found.rows, row)))
+    assert ("etcdctl member remove 9" in first.words, edit, update) == (True, QUOTA, UP)
