@@ -77,6 +77,8 @@ def _recover_last_primary(servers: ScopeServers) -> Cure | None:
         return None
     cause = "" if servers.scope.leader else f"{name} led last"
     candidates = [last] if last else [each for each in servers.absent if not each.name]
+    if candidates[1:]:
+        return None  # Nothing shows which of these machines is the last primary.
     if cure := _boot(servers, candidates) or _make_inspectable(candidates):
         return cure._replace(cause=", and ".join(filter(None, (cause, cure.cause))))
     if last and last.is_stopped:

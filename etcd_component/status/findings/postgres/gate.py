@@ -76,6 +76,8 @@ def _reached_timeline(servers: ScopeServers, chosen: DatabaseServer) -> int:
     """Return the timeline of the server's own data; 0 if it is unknown."""
     if chosen.place and not chosen.runs_as_primary:
         return chosen.place[0]
+    if chosen.program and chosen.is_stopped and chosen.program.timeline:
+        return chosen.program.timeline  # Its key is a leftover, perhaps of another disk.
     return chosen.timeline or (servers.scope.timeline if chosen.led_last else 0)
 
 
