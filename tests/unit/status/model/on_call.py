@@ -37,7 +37,7 @@ def take(world, step, *, is_repeated):
         server.is_reachable = True
         events.boot(world, server)
     elif step.action in {Action.LOOK, Action.FREE_DISK}:
-        if server or is_repeated:  # A search on all servers takes longer than Patroni does.
+        if is_repeated:  # A search for the cause takes longer than any election.
             _cure_what_the_logs_show([server] if server else world.servers)
     elif is_decision(step):
         _stop_stale_primaries(world)
@@ -83,7 +83,8 @@ def _run(world, server, words):
 def _patronictl(world, words):
     match words:
         case ["restart", "main", name, "--force"]:
-            patroni.restart(world, world.find(name))
+            patroni.restart(world, server := world.find(name))
+            server.is_full = False  # If it has failed, the person looks for the cause at once.
         case ["failover", "main", "--candidate", name, "--force"]:
             patroni.failover(world, world.find(name))
         case ["edit-config", "main", *_, "pause=true"]:

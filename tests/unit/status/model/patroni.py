@@ -85,8 +85,6 @@ def _run_cycle(world, server):
     keys, patroni = world.keys, server.patroni
     server.is_paused = server.is_paused if keys.pause is None else keys.pause
     has_lock = keys.leader == server.name
-    if has_lock and server.disk:
-        keys.initialize, keys.pause = keys.initialize or server.disk.system_id, server.is_paused
     was_recovering, patroni.is_recovering = patroni.is_recovering, False
     if was_recovering and not server.has_postmaster:
         _post_recover(world, server)
@@ -108,6 +106,8 @@ def _run_cycle(world, server):
         _enforce_primary_role(world, server)
     else:
         _follow(world, server)
+    if keys.leader == server.name:  # A change of that key wakes Patroni for another cycle at once.
+        keys.initialize, keys.pause = keys.initialize or server.disk.system_id, server.is_paused
 
 
 def _bootstrap(world, server):
@@ -139,12 +139,15 @@ def _recover(world, server):
         keys.leader_renewed = world.now
     # Only a primary that has crashed under this Patroni starts as a primary again.
     if not (has_lock and patroni.role == "primary" and patroni.state == "running"):
+        patroni.needs_crash_recovery = server.is_full and not server.disk.is_standby
         server.disk = replace(server.disk, is_standby=True)
         _point_at_leader(world, server)
     _start_postgres(server)
 
 
 def _post_recover(world, server):
+    if server.patroni.needs_crash_recovery:  # Each attempt removes `standby.signal` for a while.
+        server.disk, server.patroni.state = replace(server.disk, is_standby=False), "starting"
     if world.keys.leader == server.name:
         world.keys.leader = ""
         if server.patroni.role == "primary":

@@ -73,6 +73,14 @@ KNOWN = {
         Setup(),
         f"{FAILOVER} fill:2 crash:2",
     ),
+    "the leftover key of the leader hides that its disk is older": (
+        Setup(size=3, starts_at_boot=False),
+        f"{FAILOVER} roll-back:2",
+    ),
+    "the last primary is one of two silent servers, and a third is stopped": (
+        Setup(size=3),
+        f"{FAILOVER} stop:3 lose:2 wait",
+    ),
     "the only server in sync has lost its disk": (Setup(synchronous="on"), "stop:2 wait wipe:1"),
     "a replica's disk is full": (Setup(), "fill:2 wait"),
     "after a restore, only the last primary remembers the pause": (

@@ -1,10 +1,11 @@
 """One history, followed by the Fixes of the status until they end or repeat."""
 
+from collections import Counter
 from dataclasses import dataclass, field
 
 from tests.unit.status.model import events, on_call, patroni, properties
 
-_ROUNDS = 30
+_ROUNDS = 40
 
 
 @dataclass
@@ -27,19 +28,21 @@ def run(observer, setup, history):
     world, trial = events.play(setup, history), Trial([str(setup), history])
     for server in world.servers:
         server.is_slow = False
-    last, repeats = None, 0
+    seen, settled = set(), Counter()
     for _ in range(_ROUNDS):
         report = observer.status(world)
         fix, state = report.postgres.fix, world.describe()
-        is_new, last = last != (fix, state), (fix, state)
-        repeats = repeats + 1 if world.is_settled and not is_new else 0
+        situation = (world.changed, fix, *state)
+        is_new, repeats = situation not in seen, settled[situation]
+        seen.add(situation)
+        settled[situation] += world.is_settled
         if is_new:
             trial.diary += [f"at {world.now} s:", *(f"    {line}" for line in state)]
             trial.diary.append(f"  findings: {[each.key for each in report.postgres.findings]}")
             trial.diary.append(f"  Fix: {'; '.join(map(on_call.describe, fix)) or None}")
         trial.note(properties.check_verdict(world, report))
         trial.note(properties.check_outage(report))
-        if repeats == (2 if fix else 1):
+        if world.is_settled and repeats == (2 if fix else 0):
             break
         _follow(world, fix, trial, is_repeated=bool(repeats))
         # The person asks again at once after news, and more slowly if nothing changes.
@@ -57,5 +60,5 @@ def _follow(world, fix, trial, *, is_repeated):
         on_call.take(world, step, is_repeated=is_repeated)
         if world != unchanged:
             world.changed = world.now
-    if fix and world.changed >= before.now:
+    if world.changed >= before.now and not all(map(on_call.is_wait, fix)):
         trial.note(properties.check_fix(before, world))

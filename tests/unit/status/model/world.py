@@ -36,6 +36,7 @@ class Patroni:
     state: str
     is_recovering: bool = False
     """Whether it has tried to start PostgreSQL since its last cycle."""
+    needs_crash_recovery: bool = False
 
 
 @dataclass
