@@ -315,10 +315,10 @@ class Pair:
 
     @property
     def is_replicating(self) -> bool:
-        """Whether there is a leader and a replica that streams from it."""
+        """Whether there is a leader, and each other member streams from it."""
         return sorted((member.role, member.state) for member in self.members()) == [
             ("primary", "running"),
-            ("replica", "streaming"),
+            *[("replica", "streaming")] * (len(self.numbers) - 1),
         ]
 
     def assert_replicating(self, leader: str) -> None:

@@ -2,38 +2,54 @@
 
 from __future__ import annotations
 
+import base64
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from dev.clients.gateway import encoded
 from dev.clients.patroni import SHORT_TIMES, Pair
 from dev.clients.patroni_layouts import DIRECTORY
 from dev.clients.rows import Rows
 from dev.lab import Lab
-from dev.pairs.on_call import OnCallInDisaster
+from dev.pairs.on_call import BALLAST, OnCallInDisaster
 from dev.pairs.operations import FIRST
 from dev.pairs.scene import Saved, Scene
 from dev.walk.damage import number_of
 from dev.walk.invariants import NO_ROW_LOST, Violation, require
 
-SERVERS = (5, 6)
-"""Positions of the database servers, after the five machines for etcd."""
+SERVERS = (5, 6, 7)
+"""Positions of the database servers, after the five machines for etcd. Most drills have two."""
+DATA = "/var/lib/postgresql/pair"
 ONE_PRIMARY = "one primary"
 NO_PAUSE = "no pause"
 _BEYOND_LAG_LIMIT = 20_000
 """Rows whose WAL exceeds Patroni's default `maximum_lag_on_failover`."""
+_FILL_DISK = f"""set -e
+systemctl kill --kill-whom=main -s STOP patroni
+runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl stop -m immediate -D {DATA}
+mv {DATA} /tmp/data
+mount -t tmpfs -o size=256M disk /var/lib/postgresql
+chown postgres: /var/lib/postgresql
+mv /tmp/data {DATA}
+cat /dev/zero >{BALLAST} || systemctl kill --kill-whom=main -s CONT patroni
+"""
+"""The data moves to a small file system, because the lab's disks share the space of the host."""
+_LIST_DATA = f"cd {DATA} && ls -d *.signal postmaster.pid pg_wal/0*"
 
 
 class Drill:
-    """A running cluster with a primary, a replica and a writer, and the means to harm them."""
+    """A running cluster with a primary, replicas and a writer, and the means to harm them."""
 
     def __init__(self, scene: Scene, pair: Pair) -> None:
-        """The replica must stream. Rows are written from now until `close`."""
+        """The replicas must stream. Rows are written from now until `close`."""
         self.scene, self.pair = scene, pair
         self.rows = Rows(pair)
-        self.primary, self.replica = sorted(SERVERS, key=lambda each: not self._is_primary(each))
+        self.servers = SERVERS[: len(pair.numbers)]
+        by_role = sorted(self.servers, key=lambda each: not self._is_primary(each))
+        self.primary, self.replica = by_role[:2]
         """Positions of the servers, by their roles before the disaster."""
-        pair.eventually("a row on the replica", lambda: self._has_rows(self.replica))
+        pair.eventually("a row on each replica", lambda: all(map(self._has_rows, self.servers)))
 
     @contextmanager
     def lagging(self, rows: int = _BEYOND_LAG_LIMIT) -> Iterator[None]:
@@ -65,15 +81,31 @@ class Drill:
         """Cut the power of machines that cannot return."""
         self.power_off(*machines)
         self.scene.story.gone |= {*machines}
-        if not {*SERVERS}.isdisjoint(machines):
-            (survivor,) = {*SERVERS} - self.scene.story.gone
+        if not {*self.servers}.isdisjoint(machines):
+            survivors = {*self.servers} - self.scene.story.gone
+            (survivor,) = filter(self._has_rows, survivors)
             self.rows.keep_only_those_on(number_of(survivor))
 
     def power_outage(self) -> None:
-        """Cut the power of all machines, and boot them again."""
+        """Cut the power of all machines that run, and boot them again."""
         running = self.scene.machines.running
         self.power_off(*running)
         self.scene.machines.start(running)
+
+    def fill_disk(self, server: int) -> None:
+        """Crash PostgreSQL on a full disk, as a failed write of its WAL does. Patroni goes on."""
+        self.run(server, _FILL_DISK)
+
+    def switch_over(self, candidate: int) -> None:
+        """Make a replica the primary, and wait until all others stream from it."""
+        self.pair.patronictl("switchover", "--candidate", f"node{number_of(candidate)}", "--force")
+        self.wait_for_primary(candidate)
+        self.pair.eventually("streaming replicas", lambda: self.pair.is_replicating)
+
+    def configure(self, *settings: str) -> None:
+        """Change Patroni's dynamic configuration by assignments such as `ttl=30`."""
+        options = (f"--set={each}" for each in settings)
+        self.scene.note("edit-config", self.pair.patronictl("edit-config", "--force", *options))
 
     def run(self, machine: int, script: str) -> None:
         """Run a script as root, which must succeed."""
@@ -86,12 +118,37 @@ class Drill:
         assert self._is_paused()
 
     def wait_for_primary(self, *expected: int) -> None:
-        """Wait until just this server takes writes, or none."""
-        self.pair.eventually(f"the primaries {expected}", lambda: self._primaries() == expected)
+        """Wait until just these servers take writes, or none."""
+        self.pair.eventually(
+            f"the primaries {expected}", lambda: {*self._primaries()} == {*expected}
+        )
+
+    def wait_for_answer(self, server: int, query: str, answer: str) -> None:
+        """Wait until a server's PostgreSQL answers a query so."""
+        self.pair.eventually(
+            f"{answer} for `{query}`", lambda: self.pair.sql_on(number_of(server), query) == answer
+        )
+
+    def wait_for_rows_on(self, server: int) -> None:
+        """Wait until a replica has all rows that are committed now."""
+        query = f"select count(*) >= {len(self.rows.committed)} from written"  # noqa: S608
+        self.wait_for_answer(server, query, "t")
+
+    def note_facts(self) -> None:
+        """Log Patroni's keys and each data directory, to compare them with the status."""
+        prefix = {"key": encoded("/pg/main/"), "range_end": encoded("/pg/main0")}
+        answer = next(iter(self.scene.members.answers("kv/range", prefix).values()), {})
+        lines = (
+            " ".join(base64.b64decode(each.get(part, "")).decode() for part in ("key", "value"))
+            for each in answer.get("kvs", ())
+        )
+        self.scene.note("Patroni's keys", "\n".join(lines))
+        for server in sorted({*self.servers} & {*self.scene.machines.running}):
+            self.scene.shell_on(server, _LIST_DATA)
 
     def recover(self) -> int:
         """Follow the status to the end, and return the number of Fixes. Raises Violation."""
-        on_call = OnCallInDisaster(self.scene, self._require_end)
+        on_call = OnCallInDisaster(self.scene, self._require_end, self.note_facts)
         on_call.follow()
         self.rows.stop()
         if lost := self.rows.lost():
@@ -106,7 +163,7 @@ class Drill:
             require(NO_PAUSE, self._is_paused(), expected=False)
 
     def _primaries(self) -> tuple[int, ...]:
-        return tuple(filter(self._is_primary, SERVERS))
+        return tuple(filter(self._is_primary, self.servers))
 
     def _is_primary(self, server: int) -> bool:
         return self.pair.sql_on(number_of(server), "select pg_is_in_recovery()") == "f"
@@ -125,9 +182,10 @@ Disaster = Callable[[Drill], None]
 class Drills:
     """Has a lab to itself, from construction to `close`. All drills boot the same saved disks."""
 
-    def __init__(self, lab: Lab, directory: Path) -> None:
-        """`directory` is empty."""
-        self._pair = pair = Pair(lab, tuple(map(number_of, SERVERS)))
+    def __init__(self, lab: Lab, directory: Path, servers: int = 2) -> None:
+        """`directory` is empty. `servers` is the number of database servers."""
+        self._servers = SERVERS[:servers]
+        self._pair = pair = Pair(lab, tuple(map(number_of, self._servers)))
         lab.up_with_postgres(*pair.numbers)
         client = {"kind": "patroni", "prefix": "/pg/main/", "hosts": pair.addresses}
         self.scene = Scene(lab, directory, FIRST.using(etcd_clients={"pg": client}))
@@ -144,7 +202,7 @@ class Drills:
         try:
             self._saved = self._saved or self._create()
             scene.put_back(self._saved)
-            scene.machines.start(SERVERS)
+            scene.machines.start(self._servers)
             scene.settle()
             if release:
                 pair.install_patroni(release)
@@ -154,6 +212,7 @@ class Drills:
                 yield drill
             finally:
                 drill.rows.stop()
+                drill.note_facts()
         finally:
             scene.note("Patroni's journals", pair.journals(60))
             log.write_text("\n".join([*scene.log, ""]))
@@ -168,7 +227,7 @@ class Drills:
 
     def _create(self) -> Saved:
         """Patroni has its files and has never run, so each drill begins on timeline 1."""
-        self._pair.configure((DIRECTORY, DIRECTORY), **SHORT_TIMES)
+        self._pair.configure([DIRECTORY] * len(self._servers), **SHORT_TIMES)
         outcome = self.scene.up()
         assert not outcome.status, outcome.text
         return self.scene.save()

@@ -100,6 +100,13 @@ def problems(text: str, section: str = "") -> tuple[str, ...]:
     return tuple(sorted(map(str.strip, names)))
 
 
+def servers_to_inspect(text: str) -> tuple[str, ...]:
+    """The database servers on which the Fix in that output says to look for a cause."""
+    steps = (step for each in _sections(text, POSTGRES) for step in each["fix"])
+    looks = (each for each in steps if each.get("action") == Action.LOOK.value)
+    return tuple(each["server"] for each in looks if each.get("server"))
+
+
 def without_server(text: str) -> Remedy:
     """What that output advises if a database server cannot be started again."""
     return tuple(

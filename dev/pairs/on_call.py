@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from functools import partial
 
@@ -14,7 +14,7 @@ from dev.pairs.faults import Injected
 from dev.pairs.messages import Remedy
 from dev.pairs.scene import Scene
 from dev.walk.invariants import ADVICE, Violation, require_soon
-from etcd_component.advice.remedy import DESTROY, UP, Action, Edit, Manual, Step
+from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Edit, Manual, Step
 
 ROUNDS = 5
 """How many remedies a person tries before giving up."""
@@ -24,6 +24,8 @@ FIXES = 4
 """How many Fixes the recovery from a disaster may take."""
 RECOVERY = 90
 """Seconds in which a Fix must show after a disaster: keys expire, and PostgreSQL starts."""
+BALLAST = "/var/lib/postgresql/ballast"
+"""The file that fills the disk of a database server."""
 _MEASURED = "for live data|of that is history"
 """What a defragmentation says that has left the database full."""
 
@@ -159,10 +161,15 @@ class OnCall(_Person):
 class OnCallInDisaster(_Person):
     """Follows the Fix for etcd, then that for PostgreSQL, and waits while neither is new."""
 
-    def __init__(self, scene: Scene, require_end: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        scene: Scene,
+        require_end: Callable[[], None],
+        before_fix: Callable[[], None] = lambda: None,
+    ) -> None:
         """`require_end` looks at PostgreSQL itself, and raises Violation while work is left."""
         super().__init__(scene, FIXES)
-        self._require_end = require_end
+        self._require_end, self._before_fix = require_end, before_fix
         self._remedy: Remedy = ()
 
     def follow(self) -> None:
@@ -172,6 +179,7 @@ class OnCallInDisaster(_Person):
             require_soon(self._read_advice, RECOVERY)
             if not self._remedy:
                 return
+            self._before_fix()
             for step in self._remedy:
                 if (outcome := steps.take(self._scene, step)).status:
                     raise _failure(step, outcome)
@@ -190,13 +198,22 @@ class OnCallInDisaster(_Person):
         of_etcd, of_postgres = messages.problems(text), messages.problems(text, messages.POSTGRES)
         problems, remedy = of_etcd, self._feasible(messages.closing_fix(text), self._without_member)
         if not remedy:
-            fix = messages.closing_fix(text, messages.POSTGRES)
+            fix = *self._inspect(text), *messages.closing_fix(text, messages.POSTGRES)
             problems, remedy = (
                 of_postgres,
                 self._feasible(fix, lambda: messages.without_server(text)),
             )
         self._begin_round(problems, remedy, f"{of_etcd + of_postgres}; {seen}")
         self._remedy = remedy
+
+    def _inspect(self, text: str) -> Iterator[Step]:
+        """Yield the cure of a full disk, which a person finds only where the Fix says to look."""
+        scene = self._scene
+        for server in messages.servers_to_inspect(text):
+            machine = scene.machine_at(server)
+            is_on = machine in scene.machines.running
+            if is_on and not scene.shell_on(machine, f"ls {BALLAST}").status:
+                yield Command(f"rm {BALLAST}", server=server)
 
     def _without_member(self) -> Remedy:
         return messages.without_member(self._scene.command("status").text)

@@ -1,9 +1,11 @@
 """The table of disasters. Each says only whether a machine can return, and never how to recover."""
 
 from dev.pairs import troubles
+from dev.pairs.drill import DATA
 from dev.pairs.operations import OPERATIONS
 from dev.pairs.plugin import STOPPED
 from dev.pairs.points import Point
+from dev.walk.damage import number_of
 from etcd_component.shared.operations.operations import Operation
 
 ETCD_1, ETCD_2, ETCD_3 = MEMBERS = range(3)
@@ -139,6 +141,66 @@ def primary_is_reset_in_a_pause(drill):
     drill.scene.machines.start([drill.primary])
 
 
+def fail_over_and_pause(drill):
+    """Of three servers, one is then a stale former primary, and one follows the successor."""
+    drill.run(drill.primary, "systemctl stop patroni")
+    drill.pair.eventually("a successor", lambda: drill.pair.leader)
+    successor, follower = (each for each in drill.servers if each != drill.primary)
+    if drill.pair.leader != f"node{number_of(successor)}":
+        successor, follower = follower, successor
+    drill.wait_for_primary(successor)
+    drill.write_rows(FEW)
+    drill.wait_for_rows_on(follower)
+    drill.pause()
+    return successor
+
+
+def successor_stays_off_after_a_power_outage(drill):
+    drill.power_off(fail_over_and_pause(drill))
+    drill.power_outage()
+
+
+def successor_is_gone_after_a_power_outage(drill):
+    drill.lose(fail_over_and_pause(drill))
+    drill.power_outage()
+
+
+def primary_returns_with_an_older_disk(drill):
+    """The copy is two timelines behind, and only the replica has the later rows."""
+    signal = "systemctl kill patroni -s"
+    drill.run(drill.primary, f"{signal} STOP && cp -a {DATA} {DATA}.older && {signal} CONT")
+    drill.rows.stop()  # A switchover or the loss of the disk may cost the latest commit.
+    drill.switch_over(drill.replica)
+    drill.switch_over(drill.primary)
+    drill.write_rows(FEW)
+    drill.wait_for_rows_on(drill.replica)
+    drill.pause()
+    drill.run(drill.primary, f"{signal} KILL && mv {DATA} {DATA}.lost && mv {DATA}.older {DATA}")
+    drill.power_outage()
+
+
+def full_disk_beside_a_stopped_replica(drill):
+    drill.run(drill.replica, "systemctl stop patroni")
+    drill.write_rows(FEW)
+    drill.fill_disk(drill.primary)
+
+
+def primary_outlives_its_patroni(drill):
+    drill.rows.stop()  # No advice could save the commits of both primaries.
+    drill.wait_for_rows_on(drill.replica)
+    drill.run(drill.primary, "systemctl kill --kill-whom=main -s KILL patroni")
+    drill.wait_for_primary(drill.primary, drill.replica)
+    drill.rows.insert_many(FEW)
+
+
+def strict_mode_without_a_standby(drill):
+    drill.rows.stop()  # Each of its commits would wait.
+    drill.configure("synchronous_mode=true", "synchronous_mode_strict=true")
+    drill.wait_for_answer(drill.primary, "select sync_state from pg_stat_replication", "sync")
+    drill.run(drill.replica, "systemctl stop patroni")
+    drill.wait_for_answer(drill.primary, "select count(*) from pg_stat_replication", "0")
+
+
 DISASTERS = (
     one_member_dead_and_one_stopped,
     power_outage,
@@ -157,6 +219,14 @@ DISASTERS = (
     destroy_that_could_not_save_its_state,
     primary_gone_in_a_half_done_rollout,
     power_outage_with_patroni_disabled,
+    primary_returns_with_an_older_disk,
+    full_disk_beside_a_stopped_replica,
+)
+BESIDE_A_LEADER = (primary_outlives_its_patroni, strict_mode_without_a_standby)
+"""Those in which the keys show a running leader, although commits are lost or cannot return."""
+OF_THREE_SERVERS = (
+    successor_stays_off_after_a_power_outage,
+    successor_is_gone_after_a_power_outage,
 )
 WITH_PATRONI_5 = (
     primary_gone,

@@ -19,8 +19,8 @@ STOP_POSTGRESQL = (
 
 
 @pytest.fixture(scope="module")
-def drills(lab_of_file, tmp_path_factory):
-    drills = Drills(lab_of_file, tmp_path_factory.mktemp("drills"))
+def drills(lab_of_file, tmp_path_factory, request):
+    drills = Drills(lab_of_file, tmp_path_factory.mktemp("drills"), getattr(request, "param", 2))
     yield drills
     drills.close()
 
@@ -43,6 +43,13 @@ def test_fixes_end_the_disaster(drill, disaster):
 @pytest.mark.parametrize("disaster", disasters.WITH_PATRONI_5, ids=lambda each: each.__name__)
 def test_fixes_end_it_with_patroni_5(drill, disaster):
     disaster(drill)
+    print(f"{drill.recover()} Fixes")
+
+
+@pytest.mark.parametrize("disaster", disasters.BESIDE_A_LEADER, ids=lambda each: each.__name__)
+def test_a_leader_alone_is_not_healthy(drill, disaster):
+    disaster(drill)
+    drill.pair.eventually("exit status 1", lambda: drill.scene.status().status == 1)
     print(f"{drill.recover()} Fixes")
 
 
@@ -76,9 +83,7 @@ def test_restart_of_the_stale_former_primary_fails_the_drill(drill, monkeypatch)
 
 def test_a_stale_leader_on_a_later_timeline_is_not_resumed(drill):
     stale, last = (f"node{number_of(each)}" for each in (drill.replica, drill.primary))
-    drill.pair.patronictl("switchover", "--candidate", stale, "--force")
-    drill.wait_for_primary(drill.replica)
-    drill.pair.eventually("a replica", lambda: drill.pair.is_replicating)
+    drill.switch_over(drill.replica)
     drill.primary, drill.replica = drill.replica, drill.primary
     disasters.power_outage_with_a_stale_former_primary(drill)
 
@@ -102,3 +107,10 @@ def test_a_stale_leader_on_a_later_timeline_is_not_resumed(drill):
     drill.run(drill.primary, "systemctl restart patroni")
     start(drill.replica, last)
     drill.recover()
+
+
+@pytest.mark.parametrize("drills", [3], indirect=True)
+@pytest.mark.parametrize("disaster", disasters.OF_THREE_SERVERS, ids=lambda each: each.__name__)
+def test_fixes_end_it_with_three_servers(drill, disaster):
+    disaster(drill)
+    print(f"{drill.recover()} Fixes")

@@ -97,6 +97,13 @@ def test_waiting_is_no_fix(monkeypatch):
     assert follow(Scripted(resume, resume, HEALTHY)) == 1
 
 
+def test_a_full_disk_is_freed_only_where_the_fix_says_to_look():
+    looks = [start(server=each) | {"action": "look"} for each in ("", OFF_SERVER, SERVER)]
+    scene = Scripted(status([], looks), HEALTHY)
+    assert follow(scene) == 1
+    assert scene.done == [(5, f"ls {on_call.BALLAST}"), (5, f"rm {on_call.BALLAST}")]
+
+
 def test_four_fixes_are_the_limit():
     fixes = [status([], [command(str(number), server=SERVER)]) for number in range(5)]
     assert follow(Scripted(*fixes[:4], HEALTHY)) == 4
