@@ -35,7 +35,7 @@ class DataDirectory(NamedTuple):
         """Return the highest timeline of a file in `pg_wal`; 0 if none can be seen.
 
         A promotion writes its history file before any commit, and PostgreSQL never removes that
-        file.
+        file. A standby fetches it too, even if it has diverged and cannot follow that timeline.
         """
         matches = filter(None, map(_WAL_FILE.fullmatch, self._list("pg_wal") or ()))
         return max((int(each["timeline"], 16) for each in matches), default=0)
