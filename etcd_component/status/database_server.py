@@ -50,8 +50,21 @@ class DatabaseServer:
 
     @property
     def has_data(self) -> bool:
-        """Whether it may have a database. Only the role `uninitialized` shows that it has none."""
-        return not self.live_key or self.live_key.has_data
+        """Whether it may have a database. Only the role `uninitialized` shows that it has none.
+
+        A paused Patroni keeps that role if the disk is mounted later, so the disk overrules it,
+        except while it is being cloned.
+        """
+        key = self.live_key
+        if not key or key.has_data:
+            return True
+        return key.state == "stopped" and bool(self.program and self.program.timeline)
+
+    @property
+    def has_just_stopped(self) -> bool:
+        """Whether its key shows a running PostgreSQL, and its data directory shows none."""
+        program = self.program
+        return bool(self.place and program and program.timeline and not program.has_postmaster)
 
     @property
     def timeline(self) -> int:
@@ -83,10 +96,10 @@ class DatabaseServer:
     @property
     def runs_as_primary(self) -> bool:
         """Whether its PostgreSQL runs and is no standby, with or without Patroni."""
-        if self.live_key and self.live_key.is_primary and self.live_key.is_running:
-            return True
+        key = self.live_key
         has_postmaster = bool(self.program and self.program.has_postmaster)
-        return self.has_data and has_postmaster and self.is_standby is False
+        runs = has_postmaster or bool(key and key.is_primary and key.is_running)
+        return runs and self.has_data and self.is_standby is False
 
     @property
     def streams(self) -> bool:

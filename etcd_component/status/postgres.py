@@ -42,7 +42,12 @@ def with_postgres(
         *(finding for row in rows for finding in row.findings),
         *_unused_prefix_findings(view),
     ]
-    findings.sort(key=lambda each: (each.note, each.type.urgency))
+    # A scope that takes commits can wait for one that does not.
+    served = {row.scope.name for row in rows if row.has_primary}
+    served -= {
+        each.member for each in findings if each.is_critical or each.type.urgency <= Urgency.CAUSE
+    }
+    findings.sort(key=lambda each: (each.note, each.member in served, each.type.urgency))
     first = _choose_first(findings)
     return replace(etcd, postgres=PostgresReport(reading, tuple(rows), tuple(findings), first))
 

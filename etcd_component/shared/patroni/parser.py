@@ -164,13 +164,7 @@ def _integer(value: object, default: int) -> int:
 
 
 def _is_streaming(data: Mapping[str, Any]) -> bool | None:
-    """Return whether a member streams; None before Patroni 3.1, which may not publish that.
-
-    It is None too for a member with the tag `nostream`, which is meant to use the archive.
-    """
-    tags = data.get("tags")
-    if isinstance(tags, dict) and _is_on(tags.get("nostream")):
-        return None
+    """Return whether a member streams; None before Patroni 3.1, which may not publish that."""
     if "replication_state" in data:
         return bool(data["replication_state"] == "streaming")
     release = re.match(r"([0-9]{1,4})\.([0-9]{1,4})", str(data.get("version")))
@@ -189,6 +183,7 @@ def _is_barred(tags: object) -> bool:
 
 def _server(name: str, data: Mapping[str, Any], lease: int, revision: int) -> Server:
     hosts = (_host(str(data.get(key))) for key in ("api_url", "conn_url"))
+    tags = data.get("tags")
     return Server(
         _name(name),
         is_primary=data.get("role") in ("primary", "master", "promoted"),
@@ -203,7 +198,8 @@ def _server(name: str, data: Mapping[str, Any], lease: int, revision: int) -> Se
         revision=revision,
         position=_integer(data.get("xlog_location"), 0),
         is_streaming=_is_streaming(data),
-        is_barred=_is_barred(data.get("tags")),
+        uses_archive=isinstance(tags, dict) and _is_on(tags.get("nostream")),
+        is_barred=_is_barred(tags),
     )
 
 

@@ -53,7 +53,9 @@ class Server:
     position: int = 0
     """The end of the WAL that it has written or received, in bytes; 0 if unknown."""
     is_streaming: bool | None = None
-    """Whether it streams WAL; None if its key cannot tell, or its tags forbid that."""
+    """Whether it streams WAL; None if its key cannot tell."""
+    uses_archive: bool = False
+    """Whether its tag `nostream` makes it replay the archive instead."""
     is_barred: bool = False
     """Whether its tags forbid a failover to it."""
 

@@ -58,7 +58,8 @@ def lines(report: PostgresReport, layout: TextLayout, *, all_scopes: bool) -> It
         yield from _table(rows, None if all_scopes else layout.width, is_stale=is_stale)
     if more := len(report.rows) - len(rows):
         yield f"  and {more} more; --all-scopes lists all, with the servers of unhealthy ones"
-    unhealthy = [row for row in report.rows if not all(each.note for each in row.findings)]
+    troubled = {each.member for each in report.findings if not each.note}
+    unhealthy = [row for row in report.rows if row.scope.name in troubled]
     if len(unhealthy) <= len(rows):
         yield from _server_tables(unhealthy)
     alike: dict[object, list[StatusFinding]] = {}

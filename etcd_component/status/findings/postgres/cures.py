@@ -7,6 +7,7 @@ gate. Without proof, the remedy is what brings the proof, and that step is only 
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from etcd_component.advice.database_servers import LOG
 from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, Step, by_hand
 from etcd_component.shared.patroni.scope import Server
 from etcd_component.status.database_server import DatabaseServer
@@ -16,6 +17,8 @@ from etcd_component.status.findings.postgres.servers import ScopeServers, descri
 from etcd_component.text.words import some_of
 
 _STARTING = {"starting", "restarting"}
+_IF_START_FAILS = f"if a start fails, read {LOG}"
+"""A paused Patroni reports a failed start as `stopped`, so the status cannot see it."""
 
 
 class Cure(NamedTuple):
@@ -47,12 +50,16 @@ def advise_on_stale_primary(servers: ScopeServers, stale: DatabaseServer) -> Rem
 
     It is the reader's decision, because one of two timelines loses its commits.
     """
-    first = "do not resume yet" if servers.scope.has_pause else "pause the scope"
+    scope = servers.scope
+    warning, pause = "do not resume yet: ", ""
+    if not scope.has_pause:
+        warning, pause = "", servers.view.advise_patronictl(scope, "patronictl pause") + ", "
     return by_hand(
         Action.DECIDE,
-        f"{first}: {stale.label} may be a stale primary, and Patroni would discard the commits of"
-        f" its successor. To keep those, stop PostgreSQL on {stale.label}, keep a copy of its data"
-        " for its own latest commits, and ask again",
+        f"{warning}{stale.label} may be a stale primary, and Patroni would discard the commits of"
+        f" its successor. If this stays for {scope.ttl} s, and you want those: {pause}stop"
+        f" PostgreSQL on {stale.label}, keep a copy of its data for its own latest commits, create"
+        " `standby.signal` there as PostgreSQL's user, and ask again",
     )
 
 
@@ -82,7 +89,7 @@ def _recover_last_primary(servers: ScopeServers) -> Cure | None:
     if cure := _boot(servers, candidates) or _make_inspectable(candidates):
         return cure._replace(cause=", and ".join(filter(None, (cause, cure.cause))))
     if last and last.is_stopped:
-        order = f"{name} has the latest commits, so start no other server until it leads"
+        order = f"{name} led last, so start no other server until it leads"
         return _pass_gate(servers, last, steps.start_patroni(last), order)
     if last and last.live_key:
         # If it has long run and does not lead, Patroni may know of a successor that is absent.
@@ -100,9 +107,13 @@ def _recover_unknown_primary(servers: ScopeServers) -> Cure | None:
     present = [each for each in servers.present if each.has_data]
     # A replica may need WAL from the primary to finish its start, so that delays nothing.
     failing = [each for each in present if _state(each) not in _STARTING]
-    if cure := _await_postgresql(servers, failing) or _make_inspectable(servers.absent):
-        return cure
     stopped = [each for each in servers.absent if each.is_stopped]
+    # A cured server could win against a former primary that is stopped, so the pause comes first.
+    may_cure = not any(each.is_standby is False for each in stopped)
+    if cure := _await_postgresql(servers, failing if may_cure else []):
+        return cure
+    if cure := _make_inspectable(servers.absent):
+        return cure
     cause = some_of(map(describe_absence, servers.absent))
     if len(stopped) == 1 and find_proof(servers, stopped[0]).holds:
         return _pass_gate(servers, stopped[0], steps.start_patroni(stopped[0]), cause)
@@ -125,7 +136,9 @@ def _restart_last_primary(servers: ScopeServers) -> Cure | None:
         return None
     cause = f"a paused Patroni starts no PostgreSQL, and {last.name} led last"
     if _state(last) == "stopped":
-        return _pass_gate(servers, last, steps.restart(servers, last), cause)
+        return _pass_gate(
+            servers, last, steps.restart(servers, last), f"{cause}; {_IF_START_FAILS}"
+        )
     return None if find_proof(servers, last).doubts else _await_postgresql(servers, [last], cause)
 
 
@@ -136,12 +149,15 @@ def _compare_servers(servers: ScopeServers) -> Cure | None:
     """
     if cure := _bring_back(servers):
         return cure._replace(alternative=_go_on_without_proof(servers))
+    if any(map(servers.has_just_started, servers.absent)):
+        return _wait(servers, "a Patroni has just started, and has no member key yet")
     if starts := _start_standbys(servers):
-        return Cure(steps.take(starts), "only a running standby shows its position")
+        cause = f"only a running standby shows its position; {_IF_START_FAILS}"
+        return Cure(steps.take(starts), cause, _as_alternative(_fail_over(servers)))
     if cure := _make_inspectable(servers.absent):
         return cure
     present = [each for each in servers.present if each.has_data]
-    tried = [each for each in present if not _is_left_stopped(servers, each)]
+    tried = [each for each in present if not servers.is_left_stopped(each)]
     if cure := _await_postgresql(servers, tried) or _promote_furthest_ahead(servers):
         return cure
     # Under a block alone all members run, so `patronictl list` is enough for the reader's choice.
@@ -206,6 +222,10 @@ def _go_on_without_proof(servers: ScopeServers) -> Remedy:
     else:
         stopped = [each for each in servers.absent if each.is_stopped]
         commands = _pause_and_bring_back(servers, stopped) or _fail_over(servers)
+    return _as_alternative(commands)
+
+
+def _as_alternative(commands: Sequence[Step]) -> Remedy:
     if not commands:
         return NO_REMEDY
     return Remedy(
@@ -216,7 +236,8 @@ def _go_on_without_proof(servers: ScopeServers) -> Remedy:
 def _fail_over(servers: ScopeServers) -> list[Step]:
     """Return the failover that loses the least, once no further server is about to show up."""
     keys = [(each, each.live_key) for each in servers.present if each.has_data]
-    is_pending = any(not (each.place or key.fails_to_start) for each, key in keys if key)
+    able = (e for e, key in keys if key and not (key.fails_to_start or servers.is_left_stopped(e)))
+    is_pending = not all(each.place for each in able)
     is_near = not all(each.may_be_gone for each in servers.absent)
     if is_pending or is_near or not servers.view.has_served_for(servers.scope.ttl):
         return []
@@ -251,23 +272,17 @@ def _pause_and_bring_back(servers: ScopeServers, absent: Sequence[DatabaseServer
 
 def _start_standbys(servers: ScopeServers) -> list[Step]:
     """Return the commands that start each stopped PostgreSQL of a paused scope as a standby."""
-    stopped = (e for e in servers.present if e.has_data and _is_left_stopped(servers, e))
+    stopped = (e for e in servers.present if e.has_data and servers.is_left_stopped(e))
     return [*filter(None, (steps.start_as_standby(servers, each) for each in stopped))]
 
 
-def _is_left_stopped(servers: ScopeServers, server: DatabaseServer) -> bool:
-    """Return whether a pause keeps Patroni from even trying to start its PostgreSQL.
-
-    Without the key `config`, each member follows its own copy of the setting.
-    """
-    is_paused = servers.scope.is_paused
-    if is_paused is None:
-        is_paused = bool(server.live_key and server.live_key.is_paused)
-    return is_paused and _state(server) == "stopped"
-
-
 def _bring_back(servers: ScopeServers) -> Cure | None:
-    found = steps.bring_back(servers.absent)
+    """Return the steps that bring the absent servers back, in a pause or under a block.
+
+    The Patroni of a running primary would take the lock at once, so it waits for silent machines.
+    """
+    is_any_silent = any(map(steps.boot, servers.absent))
+    found = steps.bring_back(e for e in servers.absent if not (e.runs_as_primary and is_any_silent))
     return (
         Cure(steps.take(found), some_of(map(describe_absence, servers.absent))) if found else None
     )

@@ -40,9 +40,8 @@ def find_proof(servers: ScopeServers, chosen: DatabaseServer) -> Proof:
     elif servers.has_hosts and not chosen.program:
         doubts.append(_describe_uninspected(chosen))
     ttl = servers.scope.ttl
-    uptimes = (each.program.uptime for each in witnesses if each.program)
-    is_new = any(each is not None and each <= ttl for each in uptimes)
-    is_outdated = any(map(_has_just_stopped, witnesses))
+    is_new = any(map(servers.has_just_started, witnesses))
+    is_outdated = any(each.has_just_stopped for each in witnesses)
     return Proof(tuple(doubts), is_new or is_outdated or not servers.view.has_served_for(ttl))
 
 
@@ -55,21 +54,13 @@ def find_contradictions(servers: ScopeServers, chosen: DatabaseServer) -> list[s
         return []  # Its commits come from another cluster, which still has them.
     found = []
     if 0 < timeline < scope.timeline and not servers.is_blocked:
-        found.append(f"`history` has timeline {scope.timeline}, and {chosen.label} {timeline}")
+        found.append(f"{chosen.label} is behind timeline {scope.timeline} of `history`")
     for other in _others(servers, chosen):
         if 0 < timeline < other.timeline:
-            found.append(
-                f"{other.label} has timeline {other.timeline}, and {chosen.label} {timeline}"
-            )
+            found.append(f"{other.label} has a later timeline than {chosen.label}")
         elif _is_ahead(other, chosen):
             found.append(f"{other.label} is ahead of {chosen.label}")
     return found
-
-
-def _has_just_stopped(server: DatabaseServer) -> bool:
-    """Return whether its key shows a running PostgreSQL, and its data directory shows none."""
-    program = server.program
-    return bool(server.place and program and program.timeline and not program.has_postmaster)
 
 
 def _reached_timeline(servers: ScopeServers, chosen: DatabaseServer) -> int:

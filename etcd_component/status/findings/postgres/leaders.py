@@ -118,7 +118,7 @@ def _report_outage(kind: FindingType, problem: str, servers: ScopeServers) -> St
     running = [at for at, each in view.running_patronis if each.prefix == scope.prefix]
     if kind is NO_MEMBERS and running:
         problem += f", although Patroni runs on {some_of(running)}"
-    elif kind is NO_MEMBERS:
+    elif kind is NO_MEMBERS and not any(each.runs_as_primary for each in servers.all):
         alternative = alternative or _advise_on_retirement(scope, view)
     if cure.cause:
         problem += f"; {cure.cause}"
@@ -159,7 +159,7 @@ def _advise_on_prefix(scope: Scope, view: PostgresView) -> Remedy:
 
 
 def _find_outage(servers: ScopeServers) -> tuple[FindingType, str] | None:
-    scope, view, leader = servers.scope, servers.view, servers.scope.leading
+    scope, view = servers.scope, servers.view
     is_locked = has_no_client(scope, view)
     rights = ", and no client has the right to its keys" if is_locked else ""
     if is_locked and view.unused_prefixes:
@@ -174,10 +174,18 @@ def _find_outage(servers: ScopeServers) -> tuple[FindingType, str] | None:
         return None  # `block_findings` explains why there is no leader.
     if not scope.leader:
         return NO_LEADER, "it has no leader" + ("" if scope.system_id else " and no database yet")
-    if leader is None or scope.is_silent(leader):
+    return _find_leaders_outage(scope, servers.last)
+
+
+def _find_leaders_outage(
+    scope: Scope, server: DatabaseServer | None
+) -> tuple[FindingType, str] | None:
+    if not (server and (leader := server.member)):
         return LEADER_SILENT, f"its leader {scope.leader} is silent"
-    if all(each.is_stopped for each in servers.all if each.led_last):
+    if server.is_stopped:
         return LEADER_SILENT, f"Patroni is stopped on its leader {leader.name}"
+    if server.has_just_stopped:
+        return LEADER_DOWN, f"no PostgreSQL runs on its leader {leader.name}"
     if leader.is_running and (leader.is_primary or scope.is_standby):
         return None
     state = "not the primary" if leader.is_running else f"not running ({leader.state or 'unknown'})"

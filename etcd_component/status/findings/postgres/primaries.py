@@ -45,14 +45,18 @@ NO_STANDBY = FindingType(
 def primary_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
     """Report a second primary, and a leader that is stale or whose commits cannot return."""
     scope, leader = servers.scope, find_working_leader(servers)
-    primaries = [each for each in servers.all if each.runs_as_primary or each == leader]
+    primaries = [
+        each
+        for each in servers.all
+        if each.runs_as_primary or (scope.is_standby and each == leader)
+    ]
     if primaries[1:]:
         problem = f"{join_words(each.label for each in primaries)} each run as the primary"
         remedy = _advise_on_primaries(servers, leader, primaries)
         yield StatusFinding(TWO_PRIMARIES, problem, remedy, scope.name, is_critical=True)
-    elif leader and (signs := find_contradictions(servers, leader)):
+    elif leader and leader.runs_as_primary and (signs := find_contradictions(servers, leader)):
         remedy = advise_on_stale_primary(servers, leader)
-        yield StatusFinding(STALE_LEADER, some_of(signs), remedy, scope.name)
+        yield StatusFinding(STALE_LEADER, some_of(signs), remedy, scope.name, is_critical=True)
     if leader and scope.leading and not scope.leading.position:
         problem = f"its leader {leader.name} reports no position, so commits may not return"
         words = f"on {leader.name}, check the free space of PostgreSQL's disks, and read {LOG}"
@@ -60,8 +64,7 @@ def primary_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
         yield StatusFinding(NO_POSITION, problem, remedy, scope.name, is_critical=True)
     if leader and _lacks_standby(servers):
         problem = "no commit returns, because too few synchronous standbys stream"
-        look = by_hand(Action.LOOK, f"get a standby to stream; on its server, read {LOG}")
-        remedy = NO_REMEDY if scope.has_pause else look  # The resume starts the standbys.
+        remedy = _advise_on_standbys(servers, leader)
         yield StatusFinding(NO_STANDBY, problem, remedy, scope.name, is_critical=True)
 
 
@@ -84,14 +87,27 @@ def _advise_on_primaries(
     return by_hand(Action.DECIDE, choose)
 
 
-def _lacks_standby(servers: ScopeServers) -> bool:
-    """Return whether commits need more standbys than stream.
+def _advise_on_standbys(servers: ScopeServers, leader: DatabaseServer) -> Remedy:
+    if not servers.scope.has_pause:
+        return by_hand(Action.LOOK, f"get a standby to stream; on its server, read {LOG}")
+    # Without these steps, the resume in the note on the pause starts and rewinds the standbys.
+    is_stale = find_contradictions(servers, leader)
+    stopped = (e for e in servers.present if e.is_standby and servers.is_left_stopped(e))
+    return NO_REMEDY if is_stale else steps.take(steps.restart(servers, each) for each in stopped)
 
-    A name that no member has may be that of another program, which the keys do not show.
-    """
+
+def _lacks_standby(servers: ScopeServers) -> bool:
+    """Return whether commits need more standbys than may stream."""
     scope = servers.scope
     named = set(scope.commit_standbys)
-    if not named <= {slot_name(each.name) for each in servers.all}:
-        return False
-    streaming = {slot_name(each.name) for each in servers.all if each.streams}
+    names = {slot_name(each.name) for each in servers.all}
+    if "" not in names and not named <= names | scope.known:
+        return False  # The name may be that of another program, which the keys do not show.
+    streaming = {slot_name(each.name) for each in servers.all if _may_stream(each)}
     return len(streaming & named if named else streaming) < scope.standbys_per_commit
+
+
+def _may_stream(server: DatabaseServer) -> bool:
+    """Return whether it streams, or is a standby that runs on while its Patroni is stopped."""
+    has_postmaster = bool(server.program and server.program.has_postmaster)
+    return server.streams or (server.is_stopped and has_postmaster and bool(server.is_standby))

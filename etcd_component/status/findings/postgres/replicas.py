@@ -43,9 +43,13 @@ def replica_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
     if not leader:
         return
     others = [each for each in servers.all if not (each.led_last or each.runs_as_primary)]
-    if missing := [each for each in others if _is_missing(each, servers)]:
+    missing = [each for each in others if _is_missing(each, servers)]
+    # A start of etcd renews the key of a leader whose machine is off.
+    if leader.answers is False and not servers.view.has_served_for(scope.ttl):
+        missing.insert(0, leader)
+    if missing:
         yield _report_missing(missing, leader, servers)
-    if idle := [each for each in others if each.live_key and not each.streams]:
+    if idle := [each for each in others if _is_idle(each)]:
         yield _report_idle(idle, scope)
     keys = (each.live_key for each in others if each.streams)
     obstacles = [_find_takeover_obstacle(each, scope) for each in keys if each]
@@ -53,6 +57,12 @@ def replica_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
         problem = f"no replica could take over without a loss: {some_of(obstacles)}"
         look = by_hand(Action.LOOK, "if this note stays, read the logs of PostgreSQL there")
         yield StatusFinding(NO_FAILOVER, problem, look, scope.name, note=True)
+
+
+def _is_idle(server: DatabaseServer) -> bool:
+    """Return whether a member neither streams, nor runs on the archive as it is meant to."""
+    key = server.live_key
+    return key is not None and not (server.streams or (key.uses_archive and key.is_running))
 
 
 def _is_missing(server: DatabaseServer, servers: ScopeServers) -> bool:

@@ -1,12 +1,12 @@
 """The facts about a scope's servers, from its keys and from the machines in `hosts`."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
 from etcd_component.plan.delivery.verification import own_programs
 from etcd_component.shared.patroni.scope import Scope, Server, slot_name
-from etcd_component.shared.protocol.delivery import DeliveryReport
+from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryReport
 from etcd_component.ssh.diagnosis.failures import Failure, Kind
 from etcd_component.status.database_server import DatabaseServer
 from etcd_component.status.findings.postgres.view import PostgresView
@@ -53,15 +53,27 @@ class ScopeServers:
     @property
     def is_shared(self) -> bool:
         """Whether a client lists servers for other scopes or Citus groups too."""
-        declared = self.view.etcd.cluster.patroni_clients
-        return any(
-            declared[each] != self.scope.prefix for each in self.view.clients(self.scope.prefix)
-        )
+        return any(map(self.view.serves_several, self.view.clients(self.scope.prefix)))
 
     @property
     def is_blocked(self) -> bool:
         """Whether a restore blocks the scope's election."""
         return self.scope.prefix in self.view.reading.blocked
+
+    def has_just_started(self, server: DatabaseServer) -> bool:
+        """Return whether a server's key may be from before the start of its Patroni."""
+        uptime = server.program.uptime if server.program else None
+        return uptime is not None and uptime <= self.scope.ttl
+
+    def is_left_stopped(self, server: DatabaseServer) -> bool:
+        """Return whether a pause keeps Patroni from even trying to start its PostgreSQL.
+
+        Without the key `config`, each member follows its own copy of the setting.
+        """
+        key, is_paused = server.live_key, self.scope.is_paused
+        if not key or key.state != "stopped":
+            return False
+        return key.is_paused if is_paused is None else is_paused
 
     @cached_property
     def last_name(self) -> str:
@@ -88,24 +100,41 @@ class ScopeServers:
     @cached_property
     def _reports(self) -> list[tuple[str, DeliveryReport]]:
         """The address and the report of each server that a client lists for this scope."""
-        return [
-            (address, report)
-            for client in self.view.clients(self.scope.prefix)
-            for address, report in self.view.observation.servers.get(client, {}).items()
-            if not self._shows_other_scope(report, self.view.etcd.cluster.patroni_clients[client])
-        ]
+        found: list[tuple[str, DeliveryReport]] = []
+        for client in self.view.clients(self.scope.prefix):
+            # Another client may list the same machine by another name.
+            known = {each.name for _, report in found for each in self._find_patronis(report)}
+            found += [
+                (address, report)
+                for address, report in self.view.observation.servers.get(client, {}).items()
+                if not self._shows_other_scope(report, client)
+                if known.isdisjoint(each.name for each in self._find_patronis(report))
+            ]
+        return found
 
-    def _shows_other_scope(self, report: DeliveryReport, client_prefix: str) -> bool:
+    def _find_patronis(self, report: DeliveryReport) -> list[ClientProgram]:
+        """Return this scope's Patronis on a server; of two with one name, the one that runs."""
+        own = (e for e in own_programs([report]) if e.prefix == self.scope.prefix and e.name)
+        return [*{each.name: each for each in sorted(own, key=lambda e: e.is_running)}.values()]
+
+    def _shows_other_scope(self, report: DeliveryReport, client: str) -> bool:
         """Return whether a server runs only other scopes or Citus groups of the same client."""
-        if client_prefix == self.scope.prefix:
-            return False
         if not all(e.name and e.prefix and e.prefix != self.scope.prefix for e in report.programs):
             return False
-        return any(each.prefix.startswith(client_prefix) for each in own_programs([report]))
+        prefix = self.view.etcd.cluster.patroni_clients[client]
+        is_served = any(each.prefix.startswith(prefix) for each in own_programs([report]))
+        return is_served and self.view.serves_several(client)
 
     @cached_property
     def _servers(self) -> list[DatabaseServer]:
-        found = [*{(each.address, each.name): each for each in self._find_inspected()}.values()]
+        keys = {each.name: self._if_renewed(each) for each in self.scope.servers}
+        found = [
+            DatabaseServer(
+                each.name, address, answers=True, program=each, member=keys.get(each.name)
+            )
+            for address, report in self._reports
+            for each in self._find_patronis(report)
+        ]
         for address, report in self._reports:
             if all(each.address != address for each in found):
                 found.append(self._describe_uninspected(address, report, found))
@@ -121,16 +150,6 @@ class ScopeServers:
         known = {each: each for each in self.scope.known} | {slot_name(last): last}
         listed = {"", *(slot_name(each.name) for each in found)}
         return found + [DatabaseServer(known[each]) for each in sorted(known.keys() - listed)]
-
-    def _find_inspected(self) -> Iterator[DatabaseServer]:
-        keys = {each.name: self._if_renewed(each) for each in self.scope.servers}
-        for address, report in self._reports:
-            for each in own_programs([report]):
-                if each.prefix == self.scope.prefix and each.name:
-                    member = keys.get(each.name)
-                    yield DatabaseServer(
-                        each.name, address, answers=True, program=each, member=member
-                    )
 
     def _describe_uninspected(
         self, address: str, report: DeliveryReport, found: Sequence[DatabaseServer]

@@ -50,4 +50,5 @@ def _forget_database(servers: ScopeServers) -> Remedy:
     if not is_plain(prefix):
         return by_hand(Action.DECIDE, f"{condition}, delete its key `initialize`")
     delete = servers.view.command(f"etcdctl del {prefix}initialize")
-    return Remedy("{condition}, run {delete}", condition=condition, delete=delete)
+    then = ", and resume Patroni" if servers.scope.has_pause else ""
+    return Remedy("{condition}, run {delete}{then}", condition=condition, delete=delete, then=then)

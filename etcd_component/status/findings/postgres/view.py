@@ -1,6 +1,7 @@
 """The input of the functions that report on PostgreSQL."""
 
 import re
+from collections import Counter
 from dataclasses import dataclass
 from functools import cached_property
 
@@ -95,6 +96,15 @@ class PostgresView:
         declared = self.etcd.cluster.patroni_clients
         names = (name for name in declared if prefix.startswith(declared[name]))
         return tuple(sorted(names, key=lambda name: (-len(declared[name]), name)))
+
+    def serves_several(self, client: str) -> bool:
+        """Return whether the keys show several scopes or Citus groups below a client's prefix."""
+        return client in self._clients_of_several
+
+    @cached_property
+    def _clients_of_several(self) -> set[str]:
+        uses = Counter(name for each in self.reading.scopes for name in self.clients(each.prefix))
+        return {name for name, count in uses.items() if count > 1}
 
     def needed_prefix(self, scope: Scope) -> str:
         """Return the prefix that a client of the scope must have."""

@@ -84,7 +84,8 @@ def test_without_proof_of_the_last_primary_no_server_is_named(status, members, k
         for n, each in enumerate(members, 1)
         if each and each["role"] == "replica" and each["state"] == "stopped"
     ]
-    assert (fix(report), report.postgres.alternative) == (replicas, ())
+    assert fix(report) == replicas
+    assert short(report.postgres.alternative) == [failover(2)] * ("timeline" in (members[1] or ()))
     assert replicas or "`ls DATA_DIR/pg_wal/*.history`" in words(report)
 
 

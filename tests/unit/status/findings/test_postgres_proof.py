@@ -63,9 +63,10 @@ def test_a_replicas_disk_contradicts_the_former_primary(status):
     on_disk = {1: disk(1, is_standby=False), 3: disk(2, is_standby=True)}
     hosts = UP, DEAD, UP
     assert fix(status((DEMOTED, None, DOWN), PAUSE, hosts, on_disk=on_disk)) == [(2, "boot")]
+    on_disk[1] = disk(1, is_standby=False, has_postmaster=True)
     leading = status((PRIMARY, None, DOWN), PAUSE | LEADS, hosts, on_disk=on_disk)
     assert problems(leading)[0] == "scope-leader-stale"
-    assert "db-3 has timeline 2, and db-1 1" in words(leading)
+    assert "db-3 has a later timeline than db-1" in words(leading)
     assert RESUME not in words(leading)
 
 
@@ -158,6 +159,7 @@ STRICT = configured(synchronous_mode=True, synchronous_mode_strict=True)
     [
         (STRICT, (), False),
         (STRICT, (replica(),), False),
+        (STRICT, (replica(tags={"nostream": True}),), False),
         (STRICT, (streaming(),), True),
         (configured(synchronous_mode=True), (), True),
         (configured(synchronous_mode_strict=True), (), True),
@@ -209,7 +211,9 @@ def test_a_good_day_raises_no_alarm(status, member, state):
 def test_no_patroni_is_started_where_a_stale_leader_would_rewind_it(status):
     report = status((PRIMARY, None), LEADS, (UP, STOPPED), on_disk={2: disk(2, is_standby=False)})
     assert START not in words(report)
-    assert "pause the scope: db-1 may be a stale primary" in words(report)
+    assert "db-1 may be a stale primary" in words(report)
+    assert "run `patronictl pause`" in words(report)
+    assert report.exit_status() == 1
 
 
 def test_a_silent_server_comes_back_before_a_resume(status):
@@ -231,3 +235,81 @@ def test_each_server_of_an_unhealthy_scope_has_a_row(status):
     assert violations(document) == []
     servers = document["clusters"][0]["postgres"]["scopes"][0]["servers"]
     assert [each["led_last"] for each in servers] == [True, False, False, False]
+
+
+def running(timeline, *, is_standby):
+    return disk(timeline, is_standby=is_standby, has_postmaster=True)
+
+
+def test_a_disk_that_was_mounted_late_overrules_the_role_uninitialized(status):
+    on_disk = {1: disk(2, is_standby=False), 2: running(2, is_standby=True)}
+    report = status((EMPTY, replica(64, timeline=2)), PAUSE | history("db-1"), on_disk=on_disk)
+    assert fix(report) == [restart(1)]
+
+
+def test_no_replica_is_cured_while_a_former_primary_is_stopped(status):
+    on_disk = {1: disk(1, is_standby=False), 2: disk(1, is_standby=True)}
+    report = status((None, DOWN | FAILED), {}, (STOPPED, UP), on_disk=on_disk)
+    assert fix(report) == [(1, SET_PAUSE), (1, START)]
+
+
+def test_a_running_primary_gets_its_patroni_only_after_the_silent_machines(status):
+    on_disk = {1: running(1, is_standby=False)}
+    report = status((None, None, replica()), BLOCK, (STOPPED, DEAD, UP), on_disk=on_disk)
+    assert fix(report) == [(2, "boot")]
+
+
+def test_a_wide_prefix_with_one_scope_excuses_no_server(status):
+    def with_wide_prefix(seen):
+        seen = answering("10.0.1.1", server(name="x", scope="other", prefix="/pg/other/"))(seen)
+        return replace(seen, cluster=replace(seen.cluster, patroni_clients={"pg": "/pg/"}))
+
+    assert fix(status((None, replica(64)), BLOCK, etcd=with_wide_prefix)) == []
+
+
+def test_a_machine_that_two_clients_name_differently_is_one_primary(status):
+    def with_second_client(seen):
+        clients = seen.cluster.patroni_clients | {"pg2": "/pg/main/"}
+        servers = seen.servers | {"pg2": {"db-1.example": seen.servers["pg"]["10.0.1.1"]}}
+        return replace(
+            seen, cluster=replace(seen.cluster, patroni_clients=clients), servers=servers
+        )
+
+    assert problems(status((PRIMARY, streaming()), LEADS, etcd=with_second_client)) == []
+
+
+def test_a_switchover_between_the_keys_and_the_visit_stops_nobody(status):
+    on_disk = {1: running(1, is_standby=True), 2: running(2, is_standby=False)}
+    assert "stop PostgreSQL" not in words(status((PRIMARY, streaming()), LEADS, on_disk=on_disk))
+
+
+def test_a_leaders_key_does_not_outweigh_its_machine(status):
+    members = PRIMARY, streaming()
+    assert status(members, LEADS, on_disk={1: disk(1, is_standby=False)}).exit_status() == 1
+    assert problems(status(members, LEADS, (DEAD, UP), uptime=5)) == ["scope-server-absent"]
+
+
+def test_a_silent_server_may_be_the_named_standby(status):
+    report = status((PRIMARY, None), LEADS | naming_standbys('"db-2"'), (UP, DEAD))
+    assert (report.exit_status(), fix(report)) == (1, [(2, "boot")])
+
+
+def test_commits_may_return_while_only_the_standbys_patroni_is_stopped(status):
+    on_disk = {2: running(1, is_standby=True)}
+    report = status((PRIMARY, None), LEADS | STRICT, (UP, STOPPED), on_disk=on_disk)
+    assert problems(report) == ["scope-server-absent"]
+
+
+def test_a_standby_that_commits_wait_for_starts_despite_the_pause(status):
+    keys = {"config": STRICT["config"] | {"pause": True}}
+    assert fix(status((PRIMARY, DOWN), LEADS | keys)) == [restart(2)]
+
+
+def test_a_standby_that_cannot_start_in_a_pause_leaves_a_way_on(status):
+    report = status((replica(), DOWN), PAUSE)
+    assert (fix(report), short(report.postgres.alternative)) == ([restart(2)], [failover(1)])
+    assert "if a start fails, read" in words(report)
+
+
+def test_a_patroni_that_has_just_booted_is_waited_for(status):
+    assert actions(status((DEMOTED, None), PAUSE, (UP, BOOTED))) == [Action.WAIT]
