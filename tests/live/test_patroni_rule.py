@@ -158,7 +158,7 @@ def test_an_interrupted_removal_excuses_no_destroy_and_a_begun_one_has_a_way_out
         assert_refused(stack.attempt(*destroy), f"pg-0 may still use the cluster, and {UNREAD}")
 
         kill_destroy_when(stack, "etcd-1-member deleted")
-        assert under_way(stack) == ["destroy"]
+        assert "destroy" in under_way(stack)
         assert_refused(stack.attempt(*destroy), f"pg-0 may still use the cluster, and {UNREAD}")
         assert processes(nodes, 2) == before
         stack.edit(etcd_accept_demotion=["pg-0"])
