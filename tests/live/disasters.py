@@ -183,6 +183,11 @@ def full_disk_beside_a_stopped_replica(drill):
     drill.run(drill.replica, "systemctl stop patroni")
     drill.write_rows(FEW)
     drill.fill_disk(drill.primary)
+    # Once these keys are gone, none shows who led: Patroni calls the crashed primary a replica.
+    shown = ("Leader", f"node{number_of(drill.replica)}")
+    drill.pair.eventually(
+        "expired keys", lambda: not any(each in drill.pair.patronictl("list") for each in shown)
+    )
 
 
 def primary_outlives_its_patroni(drill):

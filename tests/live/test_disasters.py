@@ -1,10 +1,12 @@
 """After each disaster, the Fixes of the status lead to a primary that has all rows."""
 
+import json
+
 import pytest
 
 from dev.lab.postgres import PATRONI_5
 from dev.pairs import messages
-from dev.pairs.drill import Drills
+from dev.pairs.drill import DATA, Drills
 from dev.walk.damage import number_of
 from dev.walk.invariants import NO_ROW_LOST, Violation
 from etcd_component.advice.database_servers import FIND_CONFIGURATION
@@ -107,6 +109,34 @@ def test_a_stale_leader_on_a_later_timeline_is_not_resumed(drill):
     drill.run(drill.primary, "systemctl restart patroni")
     start(drill.replica, last)
     drill.recover()
+
+
+def test_an_election_that_cannot_happen_ends_with_advice(drill):
+    pair, scene = drill.pair, drill.scene
+    drill.rows.stop()
+
+    def restart_after(script):
+        for server in (drill.replica, drill.primary):
+            drill.run(server, f"systemctl stop patroni; {script}")
+        pair.run_on_both("systemctl start patroni")
+        pair.wait_for_contact()
+
+    def read_outage():
+        status = scene.status()
+        assert status.status == 1, status.text
+        return status.text
+
+    restart_after("echo 'watchdog: {mode: required, device: /missing}' >/etc/patroni/dog.yml")
+    pair.eventually("two standbys", lambda: [e.state for e in pair.members()] == ["running"] * 2)
+    pair.wait_for_contact()
+    assert not pair.leader
+    (cluster,) = json.loads(read_outage())["clusters"]
+    (step,) = cluster["postgres"]["fix"]
+    assert "journalctl -u patroni" in step["words"]
+
+    restart_after(f"rm -r /etc/patroni/dog.yml {DATA}")
+    pair.eventually("a way out", lambda: "etcdctl del /pg/main/initialize" in read_outage())
+    assert not messages.closing_fix(read_outage(), messages.POSTGRES)
 
 
 @pytest.mark.parametrize("drills", [3], indirect=True)
