@@ -10,5 +10,5 @@ config:
         10.10.10.10: { etcd_seq: 1 }
       vars:
         etcd_cluster: etcd
-        etcd_version: 3.7.3
+        etcd_version: 3.7.5
         etcd_defrag: true

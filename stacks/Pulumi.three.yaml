@@ -12,6 +12,6 @@ config:
         10.10.10.12: { etcd_seq: 3 }
       vars:
         etcd_cluster: etcd
-        etcd_version: 3.7.3
+        etcd_version: 3.7.5
         etcd_backup: true
         etcd_defrag: true

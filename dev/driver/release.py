@@ -5,6 +5,7 @@ import shutil
 
 from dev import released
 from dev.driver.stack import Stack
+from dev.lab.releases import FORMER_DEFAULT
 
 
 def with_release(stack: Stack, release: str) -> Stack:
@@ -17,4 +18,6 @@ def with_release(stack: Stack, release: str) -> Stack:
             shutil.copy(project.program / name, home / "program")
         for name in ("state", "printed", "program/stacks", "program/.venv"):
             (home / name).symlink_to(project.home / name)
+    if FORMER_DEFAULT in (home / "program/etcd_component/data/checksums.json").read_text():
+        project.lab.add_release(FORMER_DEFAULT)
     return dataclasses.replace(stack, project=dataclasses.replace(project, home=home))

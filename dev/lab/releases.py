@@ -47,6 +47,9 @@ The site's checksums omit it, because the programs of releases up to 0.10 would 
 default.
 """
 
+FORMER_DEFAULT = "3.7.3"
+"""The default of the releases 0.11 and 0.12. Only tests that run their programs build it."""
+
 ADOPTED = ("3.5.11", "3.5.16")
 """The oldest release that can be adopted, and that of Debian 13. Only slow tests build them."""
 

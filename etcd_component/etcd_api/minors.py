@@ -206,7 +206,7 @@ SUPPORTED = index_by_name(
     Minor(
         name="3.7",
         upgrade_floor="3.6.11",
-        tested_release="3.7.3",
+        tested_release="3.7.5",
         refused_before={},
         adoptable_from="3.7.0",
         skips_checks_in_nested_transactions_before="3.7.0",

@@ -2,10 +2,10 @@
 orders:
   nodes:
     - { seq: 1, address: 10.10.10.10 }
-  version: 3.7.3
+  version: 3.7.5
   backup: true
 billing:
   nodes:
     - { seq: 1, address: 10.10.10.11 }
-  version: 3.7.3
+  version: 3.7.5
   backup: true

@@ -53,7 +53,7 @@ cluster = EtcdCluster(
     "etcd",
     EtcdClusterArgs(
         nodes=nodes,
-        version="3.7.3",
+        version="3.7.5",
         ssh=SshArgs(user="root", private_key=login.private_key_openssh, boot_timeout="10m"),
         leader_zone=config.get("leaderZone"),
         clients={"pg-main": ClientArgs(kind="patroni", prefix="/pg/main/")},

@@ -38,7 +38,7 @@ cluster = EtcdCluster(
     "etcd",
     EtcdClusterArgs(
         nodes=nodes,
-        version="3.7.3",
+        version="3.7.5",
         ssh=SshArgs(
             user="admin",
             private_key=login.private_key_openssh,

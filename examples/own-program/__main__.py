@@ -12,7 +12,7 @@ cluster = EtcdCluster(
             NodeArgs(seq=2, address="10.10.10.11"),
             NodeArgs(seq=3, address="10.10.10.12"),
         ],
-        version="3.7.3",
+        version="3.7.5",
         safeguard=True,
     ),
 )

@@ -6,7 +6,7 @@ const machines = new pulumi.StackReference(new pulumi.Config().require("machines
 
 const cluster = new etcd.Cluster("etcd", {
     nodes: [1, 2, 3].map((seq) => ({ seq, address: machines.requireOutput(`address${seq}`) })),
-    version: "3.7.3",
+    version: "3.7.5",
     ssh: { user: "admin", privateKey: machines.requireOutput("privateKey") },
     certNames: [machines.requireOutput("loadBalancer")],
     clients: { "pg-main": { kind: etcd.ClientKind.Patroni, prefix: "/pg/main/" } },

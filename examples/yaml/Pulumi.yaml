@@ -17,7 +17,7 @@ resources:
       nodes:  # Production needs three.
         - seq: 1
           address: ${address}
-      version: 3.7.3
+      version: 3.7.5
       clients:
         pg-main:
           kind: patroni

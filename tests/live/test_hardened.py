@@ -132,9 +132,9 @@ def test_life_of_a_cluster_on_hardened_machines(machines, project, connect):
     assert connect(stack)("get", "key", "--print-value-only") == "in the backup"
 
     # The next minor version.
-    declare(1, 2, 4, etcd_version="3.7.3")
+    declare(1, 2, 4, etcd_version="3.7.5")
     stack.up()
-    assert [status["version"] for status in connect(stack).statuses()] == ["3.7.3"] * 3
+    assert [status["version"] for status in connect(stack).statuses()] == ["3.7.5"] * 3
 
     # The opened ports and the hardening outlast a reboot.
     machines.reboot(NUMBERS[1])

@@ -160,7 +160,7 @@ def test_patroni_with_an_old_urllib3_tries_the_url_of_3_7_and_goes_on(project, p
 @pytest.mark.feature("format-0.9")
 @pytest.mark.parametrize(
     ("version", "clients", "before"),
-    [("3.5.35", PATRONI, HIDDEN), ("3.6.16", {}, (True, "https://")), ("3.7.3", PATRONI, HIDDEN)],
+    [("3.5.35", PATRONI, HIDDEN), ("3.6.16", {}, (True, "https://")), ("3.7.5", PATRONI, HIDDEN)],
     ids=["hidden on 3.5", "visible on 3.6", "former URL on 3.7"],
 )
 def test_the_first_update_restarts_only_the_learner(

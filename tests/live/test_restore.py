@@ -340,10 +340,10 @@ def test_new_cluster_can_start_from_the_snapshot_of_another_cluster(
 def test_newest_minor_version_runs_and_an_older_one_rejects_its_snapshot(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
-    newer = project.stack(inventory(nodes, 1, etcd_version="3.7.3"))
+    newer = project.stack(inventory(nodes, 1, etcd_version="3.7.5"))
     newer.up()
     connect(newer).assert_one_healthy_cluster("etcd-1")
-    assert connect(newer).statuses()[0]["version"] == "3.7.3"
+    assert connect(newer).statuses()[0]["version"] == "3.7.5"
     snapshot = tmp_path / "newer.db"
     connect(newer)("snapshot", "save", str(snapshot))
     stack = project.stack({"inventory": {}})

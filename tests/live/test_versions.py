@@ -65,10 +65,10 @@ def test_upgrades_and_downgrades_through_all_minors_lose_no_write(
     cluster_id = client.assert_one_healthy_cluster(*NAMES)
     before = processes(nodes, 3)
 
-    stack.edit(etcd_version="3.7.3")
+    stack.edit(etcd_version="3.7.5")
     rejected = stack.preview(check=False)
     assert rejected.status != 0
-    assert "cannot change etcd 3.5.35 to 3.7.3: etcd changes by one minor version" in rejected.text
+    assert "cannot change etcd 3.5.35 to 3.7.5: etcd changes by one minor version" in rejected.text
     refused = stack.up(check=False)
     assert refused.status != 0
     assert "etcd changes by one minor version at a time" in refused.text

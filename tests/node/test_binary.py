@@ -64,9 +64,9 @@ def test_archive_is_installed_once_and_beside_other_versions(single: Members) ->
         1, "--url", f"http://{SUBNET}.1:1/nothing", "--sha256-amd64", single.sha256()
     )
     assert "is already installed" in again.stdout
-    single.version = "3.7.3"
+    single.version = "3.7.5"
     single.put_binary(1)
-    assert installed_versions(single) == [VERSION, "3.7.3"]
+    assert installed_versions(single) == [VERSION, "3.7.5"]
 
 
 def test_archive_with_wrong_checksum_is_refused(empty: Members) -> None:
@@ -241,10 +241,10 @@ def test_preinstalled_binaries_are_used_if_their_version_matches(single: Members
     assert "machine's own" in single.put_binary(1, "--method", "preinstalled").stdout
     assert single.shell(1, f"readlink {DIRECTORY}/bin/etcd") == "/usr/local/bin/etcd"
 
-    single.version = "3.7.3"
+    single.version = "3.7.5"
     other = single.put_binary(1, "--method", "preinstalled", check=False)
     assert (
-        "this machine has etcd 3.6.16, but etcd_version is 3.7.3; set etcd_version to 3.6.16"
+        "this machine has etcd 3.6.16, but etcd_version is 3.7.5; set etcd_version to 3.6.16"
         in other.stderr
     )
 
@@ -386,10 +386,10 @@ def test_only_a_package_of_the_version_is_installed_and_its_service_never_starts
 ) -> None:
     """Otherwise the package would start a separate cluster on the same ports."""
     packaged.shell(1, f"set -- 3.6.16-1; {_CREATE_REPOSITORY}")
-    packaged.version = "3.7.3"
+    packaged.version = "3.7.5"
     refused = packaged.put_binary(1, "--method", "package", check=False)
     assert refused.returncode == 1
-    assert "offers etcd-server 3.6.16-1, but etcd_version is 3.7.3; nothing was" in refused.stderr
+    assert "offers etcd-server 3.6.16-1, but etcd_version is 3.7.5; nothing was" in refused.stderr
     assert packaged.shell(1, "ls /usr/bin/etcd*", check=False) == ""
 
     packaged.version = VERSION

@@ -106,7 +106,7 @@ def test_stopped_voter_blocks_a_rollout_until_it_leaves(cluster: Cluster) -> Non
 
 def test_join_is_refused_while_members_run_different_versions(cluster: Cluster) -> None:
     """A downgrade stopped after one of three members. Then a machine was lost and replaced."""
-    four = cluster(4, version="3.7.3").bootstrap([1, 2, 3], access=True)
+    four = cluster(4, version="3.7.5").bootstrap([1, 2, 3], access=True)
     four.version = "3.6.16"
     for seq in (1, 2, 3):
         four.put_binary(seq)
@@ -117,7 +117,7 @@ def test_join_is_refused_while_members_run_different_versions(cluster: Cluster) 
     lost = f"etcd-3={four.instance(3).peer_url}"
     four.run(1, "remove-member", "--lost", lost, stdin=credentials())
     four.prepare(4)
-    for version, other in (("3.6.16", "etcd-2 3.7.3"), ("3.7.3", "etcd-1 3.6.16")):
+    for version, other in (("3.6.16", "etcd-2 3.7.5"), ("3.7.5", "etcd-1 3.6.16")):
         four.version = version
         four.put_binary(4)
         refused = four.join(4, check=False)
@@ -135,7 +135,7 @@ def test_join_is_refused_while_members_run_different_versions(cluster: Cluster) 
 
 def test_unstarted_learner_does_not_block_a_downgrade(cluster: Cluster) -> None:
     """The learner was added during the downgrade and cannot start."""
-    three = cluster(3, version="3.7.3").bootstrap([1, 2], access=True)
+    three = cluster(3, version="3.7.5").bootstrap([1, 2], access=True)
     three.version = "3.6.16"
     for seq in (1, 2):
         three.put_binary(seq)

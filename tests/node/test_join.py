@@ -286,7 +286,7 @@ def test_two_instances_join_a_single_member_without_lost_writes(cluster: Cluster
 
     It must not try: etcd stores rejected members, and 3.7 connects to them after a restart.
     """
-    three = prepared(cluster(3, version="3.7.3"))
+    three = prepared(cluster(3, version="3.7.5"))
     three.join(1, founders=[1])
     with Writer(three.client(1)) as writer:
         in_parallel(lambda seq: three.join(seq, founders=[1]), [2, 3])

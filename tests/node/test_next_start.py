@@ -75,7 +75,7 @@ def test_such_a_member_still_leaves_and_is_uninstalled(cluster):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("version", ["3.5.35", "3.6.16", "3.7.3"])
+@pytest.mark.parametrize("version", ["3.5.35", "3.6.16", "3.7.5"])
 def test_check_agrees_with_etcd_about_purged_files_and_snapshots(cluster, version):
     one = cluster(1, version=version, options={"snapshot-count": 5}).bootstrap()
     for number in range(12):

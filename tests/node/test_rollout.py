@@ -246,11 +246,11 @@ def test_rollout_of_a_version_that_is_not_installed_is_refused(one: Members) -> 
 @pytest.mark.slow
 def test_installation_of_binaries_starts_a_stopped_member(cluster: Cluster) -> None:
     single = cluster(1).bootstrap()
-    single.version = "3.7.3"
+    single.version = "3.7.5"
     single.put_binary(1)
     assert single.status(1)["version"] == "3.6.16"
     assert "restarted" in single.rollout(1).stdout
-    assert single.status(1)["version"] == "3.7.3"
+    assert single.status(1)["version"] == "3.7.5"
 
     # Install the binaries again, now for a stopped member.
     single.stop(1)

@@ -81,7 +81,7 @@ def test_unreadable_snapshot_stops_the_upgrade(cluster: Cluster, fault: str) -> 
         stdin=f"#!/bin/sh\n{UNREADABLE[fault]}\n",
     )
     try:
-        three.version = "3.7.3"
+        three.version = "3.7.5"
         refused = three.put_binary(1, check=False)
         assert refused.returncode == 1
         assert "etcdutl cannot read the snapshot" in refused.stderr
@@ -96,4 +96,4 @@ def test_unreadable_snapshot_stops_the_upgrade(cluster: Cluster, fault: str) -> 
     finally:
         three.shell(1, f"mv {utility}.real {utility}")
     three.put_binary(1)
-    assert "before-3.7.3" in three.shell(1, f"ls {SNAPSHOTS}")
+    assert "before-3.7.5" in three.shell(1, f"ls {SNAPSHOTS}")

@@ -32,7 +32,7 @@ def test_a_higher_quota_ends_nospace_in_half_an_upgrade_and_half_a_downgrade(
     cluster: Cluster,
 ) -> None:
     three = cluster(3, options=QUOTA).bootstrap(access=True)
-    for version, mib in (("3.7.3", 24), ("3.6.16", 64)):
+    for version, mib in (("3.7.5", 24), ("3.6.16", 64)):
         three.install_version(version)
         roll_out(three, 1)
         fill(three, f"/{version}/{{}}")

@@ -30,7 +30,7 @@ SHORT_WAITS_AND_SURVEY = {**SHORT_WAITS, "survey": 2}
 SNAPSHOTS = "/var/lib/etcd-node/etcd"
 
 _BREAK_RELEASE = """
-cd /opt/etcd/versions/3.7.3/bin && mv etcd etcd.real && cat >etcd <<'END' && chmod 755 etcd
+cd /opt/etcd/versions/3.7.5/bin && mv etcd etcd.real && cat >etcd <<'END' && chmod 755 etcd
 #!/bin/sh
 [ "$1" = --version ] && exec "$0.real" --version
 echo "this release is broken" >&2
@@ -54,7 +54,7 @@ def snapshots(members: Members, seq: int) -> list[str]:
 def restore_release(members: Members) -> None:
     """Undo `_BREAK_RELEASE`."""
     members.shell(
-        1, "cd /opt/etcd/versions/3.7.3/bin && [ ! -e etcd.real ] || mv etcd.real etcd", check=False
+        1, "cd /opt/etcd/versions/3.7.5/bin && [ ! -e etcd.real ] || mv etcd.real etcd", check=False
     )
 
 
@@ -97,12 +97,12 @@ def test_version_changes_that_etcd_does_not_support_are_refused(cluster: Cluster
         (nothing, nothing, "3.8.0"): "etcd changes by one minor version at a time. "
         "Set etcd_version to a 3.7 release first",
         (nothing, nothing, "3.4.45"): "Set etcd_version to a 3.5 release first",
-        (raise_alarm, clear_alarm, "3.7.3"): "the alarm CORRUPT is raised",
-        (stop_member, start_member, "3.7.3"): "etcd-3 does not answer at https://10.10.",
+        (raise_alarm, clear_alarm, "3.7.5"): "the alarm CORRUPT is raised",
+        (stop_member, start_member, "3.7.5"): "etcd-3 does not answer at https://10.10.",
         (
             require_newer_release,
             nothing,
-            "3.7.3",
+            "3.7.5",
         ): "runs etcd 3.6.16, but an upgrade to 3.7 requires 3.6.99 or later. "
         "Set etcd_version to such a 3.6 release first",
     }
@@ -125,7 +125,7 @@ def test_version_changes_that_etcd_does_not_support_are_refused(cluster: Cluster
         three.version = "3.6.16"
         eventually("the cluster is healthy", three.is_healthy)
     in_parallel(three.send_program, three.seqs)
-    three.version, three.peer_port = "3.7.3", 2390
+    three.version, three.peer_port = "3.7.5", 2390
     refused = three.put_config(1, check=False)
     assert "the peer port changes too. Make the two changes in separate updates" in refused.stderr
     assert three.pids()[:2] == before[:2]
@@ -137,11 +137,11 @@ def test_a_learner_joins_only_with_the_minor_version_of_the_voters(cluster: Clus
     two = cluster(2, learners=frozenset({2}), waits=SHORT_WAITS_AND_SURVEY).bootstrap(
         [1], access=True
     )
-    two.version = "3.7.3"
+    two.version = "3.7.5"
     two.put_binary(2)
     other = two.join(2, founders=[1], check=False)
     assert other.returncode == 1
-    assert "would join with etcd 3.7.3, but the cluster runs 3.6.16; it was not" in other.stderr
+    assert "would join with etcd 3.7.5, but the cluster runs 3.6.16; it was not" in other.stderr
 
     two.version = "3.6.16"
     two.join(2, founders=[1])
@@ -152,7 +152,7 @@ def test_a_learner_joins_only_with_the_minor_version_of_the_voters(cluster: Clus
 
 
 def assert_restorable(three: Members, seq: int) -> None:
-    file = f"{SNAPSHOTS}/before-3.7.3-from-3.6.16.db"
+    file = f"{SNAPSHOTS}/before-3.7.5-from-3.6.16.db"
     assert three.shell(seq, f"stat -c '%U %a' {file} {SNAPSHOTS}").split("\n") == [
         "root 600",
         "root 700",
@@ -171,10 +171,10 @@ def test_failed_upgrade_is_rolled_back_and_can_be_repeated(
     three.put(1, "kept", "by the snapshot")
     before = three.pids()
     three.make_leader(2)  # The leader takes the snapshot.
-    three.install_version("3.7.3")
+    three.install_version("3.7.5")
     assert [snapshots(three, seq) for seq in three.seqs] == [
         [],
-        ["before-3.7.3-from-3.6.16.db"],
+        ["before-3.7.5-from-3.6.16.db"],
         [],
     ]
     assert_restorable(three, 2)
@@ -189,10 +189,10 @@ def test_failed_upgrade_is_rolled_back_and_can_be_repeated(
     assert failed.returncode == 1
     assert "this release is broken" in failed.stderr
     assert (
-        "does not become ready with etcd 3.7.3; the other members were not changed" in failed.stderr
+        "does not become ready with etcd 3.7.5; the other members were not changed" in failed.stderr
     )
     assert "etcd 3.6.16 was restored and runs again" in failed.stderr
-    assert snapshots(three, 1) == ["before-3.7.3-from-3.6.16.db"]
+    assert snapshots(three, 1) == ["before-3.7.5-from-3.6.16.db"]
     assert versions(three) == ["3.6.16"] * 3
     assert three.pids()[1:] == before[1:]
     assert three.is_healthy()
@@ -204,15 +204,15 @@ def test_failed_upgrade_is_rolled_back_and_can_be_repeated(
     three.kill_program(1, "rollout")
     running.communicate()
     output = roll_all(three)
-    assert versions(three) == ["3.7.3"] * 3
-    assert "all members run 3.7.3, the cluster is at 3.7" in output
+    assert versions(three) == ["3.7.5"] * 3
+    assert "all members run 3.7.5, the cluster is at 3.7" in output
     # The cluster has no log entries of etcd 3.5.
     assert "leave entries" not in output
     assert three.is_healthy()
     assert roll_all(three).count("no restart") == 3
 
     three.uninstall(1)
-    assert snapshots(three, 1) == ["before-3.7.3-from-3.6.16.db"]
+    assert snapshots(three, 1) == ["before-3.7.5-from-3.6.16.db"]
     three.uninstall(2, "--remove-data")
     assert snapshots(three, 2) == []
 
@@ -222,7 +222,7 @@ def test_member_that_cannot_be_rolled_back_starts_with_its_next_files(
     cluster: Cluster,
 ) -> None:
     single = cluster(1, waits=SHORT_WAITS_AND_SURVEY).bootstrap(access=True)
-    single.install_version("3.7.3")
+    single.install_version("3.7.5")
     single.shell(1, f"cd /opt/etcd/versions; mv 3.6.16 kept-apart; {_BREAK_RELEASE}")
     try:
         failed = single.rollout(1, check=False)
@@ -232,7 +232,7 @@ def test_member_that_cannot_be_rolled_back_starts_with_its_next_files(
     assert "3.6.16 cannot be restored, because it is no longer on this machine" in failed.stderr
     single.change(max_txn_ops=129)
     eventually("the member is back", lambda: single.is_active(1))
-    assert "all members run 3.7.3, the cluster is at 3.7" in single.rollout(1).stdout
+    assert "all members run 3.7.5, the cluster is at 3.7" in single.rollout(1).stdout
     assert single.shell(1, "ls /etc/etcd/etcd/*.before", check=False) == ""
 
 
@@ -244,7 +244,7 @@ def is_downgrading(members: Members) -> bool:
 def upgrade_with_reboots(three: Members) -> None:
     """A reboot during an upgrade does not change the version."""
     waits, three.waits = three.waits, {}
-    three.install_version("3.7.3")
+    three.install_version("3.7.5")
     three.lab.reboot(10)
     eventually("the member is back", lambda: three.is_active(1))
     assert versions(three) == ["3.6.16"] * 3
@@ -253,7 +253,7 @@ def upgrade_with_reboots(three: Members) -> None:
     three.rollout(2)
     three.lab.reboot(11)
     eventually("the member is back", lambda: three.is_active(2))
-    assert "all members run 3.7.3" in three.rollout(3).stdout
+    assert "all members run 3.7.5" in three.rollout(3).stdout
     assert three.is_healthy()
     three.waits = waits
 
@@ -264,9 +264,9 @@ def test_incomplete_upgrades_and_downgrades_survive_reboots_and_can_be_reverted(
 ) -> None:
     three = cluster(3, waits=SHORT_WAITS_AND_SURVEY).bootstrap(access=True)
     # An upgrade stopped after the first member.
-    three.install_version("3.7.3")
+    three.install_version("3.7.5")
     three.rollout(1)
-    assert versions(three) == ["3.7.3", "3.6.16", "3.6.16"]
+    assert versions(three) == ["3.7.5", "3.6.16", "3.6.16"]
     other = three.run(2, "binary", "--version", "3.5.35", check=False)
     assert (
         "the members run etcd 3.6 and 3.7, so an earlier version change is incomplete"
@@ -289,16 +289,16 @@ def test_incomplete_upgrades_and_downgrades_survive_reboots_and_can_be_reverted(
     three.kill_program(1, "rollout")
     running.communicate()
     # No member has to restart, so the installation itself must cancel the downgrade.
-    three.install_version("3.7.3")
+    three.install_version("3.7.5")
     assert not is_downgrading(three)
     three.install_version("3.6.16")
     three.rollout(1)
-    assert versions(three) == ["3.6.16", "3.7.3", "3.7.3"]
+    assert versions(three) == ["3.6.16", "3.7.5", "3.7.5"]
     assert is_downgrading(three)
-    three.install_version("3.7.3")
+    three.install_version("3.7.5")
     assert not is_downgrading(three)
     assert roll_all(three).count("no restart") == 2
-    assert versions(three) == ["3.7.3"] * 3
+    assert versions(three) == ["3.7.5"] * 3
     eventually("the cluster is at 3.7", lambda: three.status(1)["storageVersion"] == "3.7.0")
     assert three.is_healthy()
 
@@ -315,7 +315,7 @@ def test_upgrade_to_3_7_first_snapshots_the_log_entries_of_3_5(cluster: Cluster)
     single.put(1, "first", "with 3.5")
     single.install_version("3.6.16")
     roll_all(single)
-    single.install_version("3.7.3")
+    single.install_version("3.7.5")
     failed = single.rollout(1, check=False)
     assert "unmarshal should never fail" in single.shell(1, "journalctl -u etcd -o cat")
     # etcd 3.6 can still open data that 3.7 has opened.
@@ -325,6 +325,6 @@ def test_upgrade_to_3_7_first_snapshots_the_log_entries_of_3_5(cluster: Cluster)
     single.inject = ""
     single.send_program(1)
     assert "leave entries of etcd 3.5 behind" in single.rollout(1).stdout
-    assert single.status(1)["version"] == "3.7.3"
+    assert single.status(1)["version"] == "3.7.5"
     assert single.get(1, "first") == "with 3.5"
     assert "snapshot-count: 10000" in single.shell(1, "cat /etc/etcd/etcd/etcd.yaml")

@@ -188,24 +188,12 @@ def _how_to_install(settings: Settings, version: str) -> str:
         return pin + " once the nodes' repositories have that release"
     if settings.install == "preinstalled":
         return f"install etcd {version} on the nodes, and " + pin
-    if checksums := releases.and_checksums(version):
-        pin += checksums + _offer_default_release(settings)
+    pin += releases.and_checksums(version)
     if settings.install == "upload":
         return Text("provide the archive for {etcd_archive_file}, and {pin}", pin=pin)
     if settings.archive_url != releases.OFFICIAL_ARCHIVE:
         return Text("provide the archive at {etcd_archive_url}, and {pin}", pin=pin)
     return pin
-
-
-def _offer_default_release(settings: Settings) -> str:
-    """Offer the default release as an alternative, if one update can reach it."""
-    if not releases.can_change_to_default(settings.version):
-        return ""
-    return Coded(
-        "upgrade-to-default-release",
-        ', or else {etcd_version:"{version}"} without {etcd_archive_sha256}',
-        version=releases.default(),
-    )
 
 
 def _name_users(users: list[str]) -> str:

@@ -404,7 +404,7 @@ class EtcdClusterArgs:
     version: str | None = None
     """Release of etcd. Without it, an existing cluster keeps the release that it runs. Before
     3.5.26, removed members can come back in an upgrade. See etcd-cluster help versions. Default:
-    3.7.3."""
+    3.7.5."""
     install: Literal["archive", "upload", "package", "preinstalled"] | None = None
     """Source of etcd's programs. archive: each node downloads it; upload: copied from this machine
     over SSH; package: the distribution's package, whose own service is disabled (those of Debian 12

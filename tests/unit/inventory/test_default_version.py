@@ -62,9 +62,9 @@ def test_cluster_keeps_it_after_a_destroy_that_was_refused_halfway(loaded, delet
     ("running", "wanted", "offered"),
     [
         (None, "3.5.37", [releases.default()]),
-        ("3.6.16", "3.6.18", [releases.default()]),
+        ("3.6.16", "3.6.19", ["3.6.18"]),
         ("3.7.1", "3.7.99", [releases.default()]),
-        ("3.6.10", "3.6.18", []),
+        ("3.6.10", "3.6.19", ["3.6.18"]),
         ("3.5.33", "3.5.37", []),
     ],
 )

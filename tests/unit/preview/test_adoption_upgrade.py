@@ -27,12 +27,13 @@ def test_an_upgrade_must_be_named_and_the_proposed_one_is_accepted(site, version
     upgrade = f"upgrades etcd from {min(versions)} to {proposed}"
     assert describe(members).vars["etcd_version"] == proposed
     assert upgrade in running_release.upgrade_note(members.values())
+    fetch, is_built_in = f"`etcd-cluster checksums {proposed}`", proposed == "3.6.18"
     for wrong in (None, "3.6.13", "3.7.3"):
         refusal = site.refusal(etcd_version=wrong)
         assert refusal.count("set etcd_version") == 1
         assert f'set etcd_version: "{proposed}"' in refusal
-        assert f"`etcd-cluster checksums {proposed}`" in refusal
-    assert f"`etcd-cluster checksums {proposed}`" in running_release.upgrade_note(members.values())
+        assert (fetch in refusal) != is_built_in
+    assert (fetch in running_release.upgrade_note(members.values())) != is_built_in
     site.review(etcd_version=proposed, etcd_archive_sha256="a" * 64)
     assert upgrade in "".join(site.printed)
 

@@ -62,7 +62,7 @@ def test_each_member_gets_the_declared_version_on_its_own_host(stack):
     for name, address in stack.members.items():
         install = stack.mocks.inputs(f"{name}-binary")
         assert install["connection"]["host"] == address
-        assert "--version 3.7.3" in install["create"]
+        assert "--version 3.7.5" in install["create"]
 
 
 def test_all_members_bootstrap_one_cluster(stack):

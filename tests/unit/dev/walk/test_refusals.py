@@ -17,10 +17,10 @@ from tests.unit.helpers.state.exported import state_after
 ADDRESSES = {node: f"192.0.2.{10 + node}" for node in range(5)}
 TWO = Cluster({}, initial_variables("3.6.16")).adding(0, 1).using(etcd_backup=True)
 WITH_LEARNER = TWO.adding(2, learner=True)
-SHRUNK_AND_DOWNGRADED = replace(TWO, before=TWO.adding(2).using(etcd_version="3.7.3"))
+SHRUNK_AND_DOWNGRADED = replace(TWO, before=TWO.adding(2).using(etcd_version="3.7.5"))
 PASSWORD = ["change-root-password", {"raise": 1}]
 GROW, SHRINK = ["grow", {"nodes": [3]}], ["shrink", {"seqs": [2]}]
-UPGRADE = ["change-version", {"version": "3.7.3"}]
+UPGRADE = ["change-version", {"version": "3.7.5"}]
 
 
 def both(*edits):

@@ -71,7 +71,7 @@ def test_outputs_are_realistic_and_resources_are_recorded():
     assert "OPENSSH PRIVATE KEY" in mocks.inputs("etcd-1-member")["connection"]["privateKey"]
     of_quota, of_release = mocks.warnings
     assert "9 GiB" in of_quota
-    assert 'set `version="3.6.18"` and `archive_sha256` as `etcd-cluster checksums' in of_release
+    assert of_release.endswith('set `version="3.6.18"`')
 
 
 def test_invalid_arguments_fail_one_run_and_not_the_next():
