@@ -25,7 +25,7 @@ POSTGRES = "postgres"
 UNDO = Manual(Action.UNDO_EDIT, "undo the edit")
 REMOVE_MEMBER = Manual(Action.OTHER, "remove the members that are down")
 ADD_SUCCESSOR = Manual(Action.OTHER, "add its successor")
-_INDEFINITE = {Action.LOOK.value, Action.DECIDE.value, Action.WAIT.value, Action.REFER.value}
+_INDEFINITE = {Action.LOOK.value, Action.DECIDE.value, Action.REFER.value}
 _INSTANCE = r"(etcd-\d+)\b(?:(?!etcd-\d).)*?"
 """The instance that is named last before a phrase."""
 _SETTING = r"(etcd_(?:version|quota|ca_\w+)): (\[.*?\]|\w+(?:\.\w+)*)"
@@ -90,7 +90,10 @@ def closing_fix(text: str, section: str = "") -> Remedy:
     It is the Fix for etcd, or that of a section such as POSTGRES.
     """
     steps = (step for each in _sections(text, section) for step in each["fix"])
-    return tuple(_step(each) for each in steps if each.get("action") not in _INDEFINITE)
+    found = [_step(each) for each in steps if each.get("action") not in _INDEFINITE]
+    if found and isinstance(found[-1], Manual) and found[-1].action is Action.WAIT:
+        found.pop()  # Whoever follows a Fix asks again until there is news.
+    return tuple(found)
 
 
 def problems(text: str, section: str = "") -> tuple[str, ...]:

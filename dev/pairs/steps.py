@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+import time
+
 from dev.driver.run import Outcome
 from dev.pairs import troubles
 from dev.pairs.messages import ADD_SUCCESSOR, REMOVE_MEMBER
@@ -13,7 +16,13 @@ from etcd_component.plan.destroy.erased_members import COPY_FINAL_SNAPSHOT, FINA
 
 _OF_HOSTS = {"etcd_repair", "etcd_rejoin", "etcd_lost"}
 _RAISED = {"etcd_quota", "etcd_cert_generation"}
-_BY_HAND = (Action.FREE_DISK, Action.DELETE_KEYS, Action.MAKE_ROOM, Action.USE_FORMER_TOOL)
+_BY_HAND = (
+    Action.WAIT,
+    Action.FREE_DISK,
+    Action.DELETE_KEYS,
+    Action.MAKE_ROOM,
+    Action.USE_FORMER_TOOL,
+)
 
 
 def can_take(scene: Scene, step: Step) -> bool:
@@ -104,6 +113,8 @@ def _by_hand(scene: Scene, step: Manual) -> None:
     if action is Action.START_MACHINE:
         scene.machines.start(_machines_to_start(scene, step))
         scene.settle()
+    elif action is Action.WAIT:
+        time.sleep(int(re.findall(r"(\d+) s\b", step.words)[0]))
     elif action is Action.FREE_DISK:
         troubles.free_disks(scene)
     elif action is Action.DELETE_KEYS:

@@ -59,7 +59,7 @@ def follow(stack, steps):
             stack.up()
         elif step["action"] == "start-machine":
             lab.start(number_of(step))
-        elif step["action"] != "decide":
+        elif step["action"] not in {"decide", "wait"}:
             assert "final snapshot" in step["words"], step
             copy_final_snapshot(stack)
 

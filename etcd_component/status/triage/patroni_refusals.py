@@ -5,7 +5,7 @@ An update or a defragmentation may take a serving voter away only if that cuts n
 `plan.patroni.dangers`, and puts the cures first. No recovery is held up. Nothing here performs I/O.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from etcd_component.advice.database_servers import WITH_CONFIGURATION
@@ -168,7 +168,18 @@ def _find_silent(view: LoginsView) -> list[Patroni]:
 def _silent_servers(view: LoginsView, silent: list[Patroni]) -> _Refusal:
     found = stored_logins.object_to_silent(view, silent)
     cure = dict.fromkeys(step for each in silent for step in _advise_on_server(each, view))
-    return _Refusal(found.text, found.scopes, [*cure], stored_logins.ways_past_silent(silent))
+    ways = stored_logins.ways_past_silent(silent)
+    return _Refusal(found.text, found.scopes, [*cure, *_await_new_keys(cure, found.scopes)], ways)
+
+
+def _await_new_keys(cure: Iterable[Step], scopes: Sequence[Scope]) -> Iterator[Step]:
+    """Yield the wait after a boot, without which the update takes a leftover key for the primary.
+
+    It would then fail, and report the primary's return on a new timeline as a loss.
+    """
+    if any(isinstance(each, Manual) and each.action is Action.START_MACHINE for each in cure):
+        seconds = max(each.ttl for each in scopes)
+        yield Manual(Action.WAIT, f"wait {seconds} s, until Patroni's keys show what runs there")
 
 
 def _advise_on_server(patroni: Patroni, view: LoginsView) -> Iterator[Step]:

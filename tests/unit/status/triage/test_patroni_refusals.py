@@ -50,8 +50,9 @@ def nearly_full(seen):
 
 
 def begins_with_the_server(steps):
-    first = steps[0]
-    return (getattr(first, "action", None), first.server) == (Action.START_MACHINE, ADDRESS)
+    """The wait keeps the update from taking the key of a rebooted primary for a live one."""
+    actions = [getattr(each, "action", None) for each in steps[:2]]
+    return (actions, steps[0].server) == ([Action.START_MACHINE, Action.WAIT], ADDRESS)
 
 
 @pytest.mark.parametrize(
