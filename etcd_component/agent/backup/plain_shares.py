@@ -22,22 +22,21 @@ from etcd_component.shared.protocol.backup_settings import BackupSettings
 if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
-_SHARES = ("nfs", "cifs", "smb")
-"""Prefixes of the types of file systems."""
-
 
 def require_local(paths: Paths, settings: BackupSettings) -> None:
-    """Raise Refusal if a directory that must be local is on NFS or SMB, and is new."""
+    """Raise Refusal if a directory that must be local is remote, and is new."""
     for name, directory in settings.directories.items():
         if (
             directory in settings.local_only
-            and _is_on_share(directory)
+            and (kind := _find_remote_type(directory))
             and _is_new(paths, settings, directory)
         ):
             refuse(
                 Text(
-                    "target {name}: {directory} is on a network share, to which backups would go"
-                    " unencrypted, with every key and password hash; {advice}",
+                    "target {name}: {directory} is on a network share or an unknown file system"
+                    " ({kind}), to which backups would go unencrypted, with every key and password"
+                    " hash; {advice}",
+                    kind=kind,
                     name=name,
                     directory=directory,
                     advice=advise_on_encryption(),
@@ -56,7 +55,6 @@ def _is_new(paths: Paths, settings: BackupSettings, directory: str) -> bool:
     return True
 
 
-def _is_on_share(directory: str) -> bool:
+def _find_remote_type(directory: str) -> str:
     os.path.isdir(f"{directory}/.")  # noqa: PTH112 - only the final dot starts an automount
-    mount = host.mount_of(Path(os.path.realpath(directory)))
-    return bool(mount and mount.kind.startswith(_SHARES))
+    return host.find_remote_type(Path(directory))

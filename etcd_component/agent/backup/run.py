@@ -500,9 +500,9 @@ class BackupJob:
     def _require_room(self, target: Target, size: int) -> None:
         """Raise Refusal if a directory's disk lacks the space for a backup of `size` bytes."""
         directory = Path(self._settings.directories.get(target.name, ""))
-        # Check only directories on local disks. A backup on a file server cannot fill a member's
-        # disk, and the server may not report its free space.
-        if target.name not in self._settings.directories or disks.is_remote(directory):
+        # Skip directories on a file server. A backup there cannot fill a member's disk, and the
+        # server may not report its free space.
+        if target.name not in self._settings.directories or disks.has_server(directory):
             return
         disk = disks.observe(self._instance, directory, self._settings, temporary=self._work)
         reserve = disk.reserve if self._is_routine else floor_bytes(disk.members)

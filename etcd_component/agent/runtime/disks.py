@@ -10,6 +10,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host
 from etcd_component.shared.backups import backup_names
 from etcd_component.shared.io import files
+from etcd_component.shared.machine import file_systems
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS, Paths, clusters
 from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.protocol.backup_settings import BackupSettings
@@ -23,8 +24,6 @@ if TYPE_CHECKING:
 
 _QUOTA = 2 << 30
 """etcd's own default, for a configuration without a quota."""
-_REMOTE = ("nfs", "cifs", "smb", "ceph", "fuse", "autofs")
-"""Prefixes of the types of file systems that may hang when their server does not answer."""
 
 
 def require_space(
@@ -68,7 +67,7 @@ def observe_all(instance: Instance) -> tuple[Disk, ...]:
     settings = BackupSettings.find(instance.paths)
     directories = {_device(instance.real): instance.real}
     for directory in map(Path, settings.directories.values() if settings else ()):
-        if not is_remote(directory):
+        if not has_server(directory):
             directories.setdefault(_device(directory), directory)
     return tuple(observe(instance, directory, settings) for directory in directories.values())
 
@@ -159,16 +158,21 @@ def _instances() -> list[Instance]:
 def _is_on(directory: Path, disk: Path) -> bool:
     """Return whether both paths are on the same disk.
 
-    A remote `directory`, whose server may hang, is accessed only if `disk` is remote too.
+    A `directory` on a server, which may hang, is accessed only if `disk` is on a server too.
     """
-    return (is_remote(disk) or not is_remote(directory)) and _device(directory) == _device(disk)
+    return (has_server(disk) or not has_server(directory)) and _device(directory) == _device(disk)
 
 
 def is_remote(directory: Path) -> bool:
-    """Return whether the path crosses a remote file system, without contacting its server."""
+    """Return whether the path is not known to be on a disk of this machine."""
+    return has_server(directory) or bool(host.find_remote_type(directory))
+
+
+def has_server(directory: Path) -> bool:
+    """Return whether the path crosses a server's file system, without contacting the server."""
     kinds = {mount.point: mount.kind for mount in host.mounts()}
     return any(
-        kinds.get(path, "").startswith(_REMOTE) for path in host.iter_visited_paths(directory)
+        file_systems.has_server(kinds.get(path, "")) for path in host.iter_visited_paths(directory)
     )
 
 

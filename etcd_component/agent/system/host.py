@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files, write_errors
 from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine import file_systems
 from etcd_component.shared.values.parsing import as_number, first_group
 
 if TYPE_CHECKING:
@@ -230,6 +231,12 @@ def file_system_type(path: Path) -> str:
     """Return the file system type of a path, which need not exist; empty if unknown."""
     mount = mount_of(Path(os.path.realpath(existing_parent(path))))
     return mount.kind if mount else ""
+
+
+def find_remote_type(path: Path) -> str:
+    """Return the type of the remote file system of a path, which need not exist; "" if local."""
+    real = Path(os.path.realpath(path))
+    return file_systems.find_remote_type(real, ((each.point, each.kind) for each in mounts()))
 
 
 def visited_paths(path: Path) -> list[str]:

@@ -26,6 +26,7 @@ from typing import Any, Final, Self
 import psutil
 
 from etcd_component.debug_log.errors import ignoring
+from etcd_component.shared.machine import file_systems
 from etcd_component.ssh.workstation import process_identity
 from etcd_component.ssh.workstation.process_identity import Liveness, ProcessIdentity, System
 from etcd_component.state.local.files import StackFiles
@@ -35,10 +36,6 @@ INCOMPLETE: Final = (ValueError, KeyError, TypeError)
 _SECONDS_TO_LOCK: Final = 60
 """How long after its start an engine accounts for a lock that it was not yet seen to take."""
 _POLL_SECONDS: Final = 0.05
-_LOCAL_DISKS: Final = (
-    *("apfs", "bcachefs", "btrfs", "ext2", "ext3", "ext4"),
-    *("f2fs", "hfs", "overlay", "tmpfs", "xfs", "zfs"),
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,8 +197,7 @@ def _read_locks(files: StackFiles) -> list[Lock]:
 
 
 def _is_on_local_disk(directory: Path) -> bool:
-    path, kinds = Path(os.path.realpath(directory)), {}
+    mounts = []
     with ignoring(OSError, psutil.Error):
-        kinds = {Path(each.mountpoint): each.fstype for each in psutil.disk_partitions(all=True)}
-    kind = next((kinds[each] for each in (path, *path.parents) if each in kinds), "")
-    return kind in _LOCAL_DISKS
+        mounts = [(each.mountpoint, each.fstype) for each in psutil.disk_partitions(all=True)]
+    return not file_systems.find_remote_type(Path(os.path.realpath(directory)), mounts)

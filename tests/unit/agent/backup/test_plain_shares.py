@@ -1,7 +1,6 @@
-"""A newly declared directory on NFS or SMB gets no unencrypted backups by omission."""
+"""A newly declared directory on a remote file system gets no unencrypted backups by omission."""
 
 import json
-from pathlib import Path
 
 import pytest
 
@@ -42,11 +41,12 @@ def document(cluster):
 
 @pytest.fixture
 def is_refused(machine, monkeypatch):
-    def check(cluster, kind="nfs4", installed=None):
+    def check(cluster, kind="nfs4", installed=None, earlier=()):
         if installed:
             machine.write(machine.paths.backup_settings, document(installed))
-        mount = host.Mount("/", kind, frozenset())
-        monkeypatch.setattr(host, "mount_of", lambda path: isinstance(path, Path) and mount)
+        table = [("/", "ext4"), *earlier, ("/mnt", kind), ("/var", kind)]
+        mounted = [host.Mount(*each, frozenset()) for each in table]
+        monkeypatch.setattr(host, "mounts", lambda *_: mounted)
         try:
             plain_shares.require_local(machine.paths, BackupSettings.parse(document(cluster)))
         except Refusal as refusal:
@@ -57,10 +57,20 @@ def is_refused(machine, monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("kind", "expected"), [("nfs", True), ("nfs4", True), ("cifs", True), ("ext4", False)]
+    "kind", ["nfs4", "cifs", "ceph", "fuse.glusterfs", "fuse.sshfs", "fuse.s3fs", "9p", "newfs"]
 )
-def test_only_a_share_is_refused(is_refused, kind, expected):
-    assert is_refused(model(), kind) == expected
+def test_a_new_directory_that_is_not_local_is_refused(is_refused, kind):
+    assert is_refused(model(), kind)
+    assert not is_refused(model(), kind, installed=model())
+
+
+@pytest.mark.parametrize("kind", ["ext4", "xfs", "btrfs", "zfs", "overlay", "tmpfs"])
+def test_a_local_directory_passes(is_refused, kind):
+    assert not is_refused(model(), kind)
+
+
+def test_a_share_that_covers_a_disk_is_refused(is_refused):
+    assert is_refused(model(), earlier=[(SHARE, "ext4")])
 
 
 @pytest.mark.parametrize("way", [{"passphrase": "a long passphrase"}, {"passphrase": False}])

@@ -533,7 +533,7 @@ def test_a_directory_of_a_server_needs_no_reserve(member, local, tmp_path, monke
     local(9)
     (tmp_path / "local").mkdir()
     monkeypatch.setattr(host, "free_mib", lambda path: 0 if path.name == "local" else 1000)
-    monkeypatch.setattr(disks, "is_remote", lambda _: True)
+    monkeypatch.setattr(disks, "has_server", lambda _: True)
     member.run()
     assert member.record.targets["local"].count == 1
 

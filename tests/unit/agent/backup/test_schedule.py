@@ -73,7 +73,7 @@ def settings_for(directory: Path) -> str:
 
 def test_a_share_that_must_be_local_gets_no_timer(machine, tmp_path, monkeypatch):
     machine.configure()
-    monkeypatch.setattr(plain_shares, "_is_on_share", lambda _: True)
+    monkeypatch.setattr(plain_shares, "_find_remote_type", lambda _: "nfs4")
     marked = json.loads(settings_for(tmp_path / "share")) | {"local_only": [f"{tmp_path}/share"]}
     with pytest.raises(Refusal, match="is on a network share"):
         configure(json.dumps(marked))

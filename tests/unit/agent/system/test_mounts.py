@@ -290,6 +290,13 @@ def test_a_server_behind_a_link_is_remote(table, tmp_path):
     assert disks.is_remote(tmp_path / "data")
 
 
+@pytest.mark.parametrize(("kind", "is_checked"), [("newfs", True), ("fuse.sshfs", False)])
+def test_an_unknown_type_is_remote_but_its_space_is_checked(table, tmp_path, kind, is_checked):
+    table.append(mount(tmp_path / "a disk", kind))
+    assert disks.is_remote(tmp_path / "data")
+    assert disks.has_server(tmp_path / "data") != is_checked
+
+
 def test_facts_report_data_under_a_mount(instance, monkeypatch):
     hidden = HiddenData("/data/etcd/member", "/data", 1, is_same_member=True)
     monkeypatch.setattr(hidden_data, "find", lambda _: [hidden])
