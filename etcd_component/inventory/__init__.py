@@ -136,7 +136,7 @@ def load(
     if settings.inventory_file:
         stack_secrets.warn_of_plain_text(groups, diagnostics)
     if settings.secrets:
-        groups = stack_secrets.apply(settings.secrets, groups, diagnostics)
+        groups = stack_secrets.apply(settings.secrets, groups, previous or UNAVAILABLE, diagnostics)
     clusters, monitor = build(settings, groups, diagnostics)
     validate(clusters, monitor, diagnostics)
     if settings.secrets and settings.site_secrets and not diagnostics.errors:

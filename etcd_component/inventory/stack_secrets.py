@@ -6,12 +6,14 @@ below the cluster's `vars`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from copy import copy
 from dataclasses import replace
 from typing import Any, Final
 
 from etcd_component.advice.text import Text
 from etcd_component.inventory import values
 from etcd_component.inventory.building.builder import ClusterBuilder
+from etcd_component.inventory.building.default_backup import TrueWithSecrets, find_chosen
 from etcd_component.inventory.reading.groups import Group
 from etcd_component.inventory.schema import access_fields, backup_fields, parameters
 from etcd_component.inventory.schema.declarations import Declaration
@@ -19,6 +21,7 @@ from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Located
 from etcd_component.inventory.values.age_keys import is_declined
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, redact_key
+from etcd_component.state.records.stack import StackRecord
 from etcd_component.text.suggestions import hint
 from etcd_component.text.words import join_words
 from etcd_component.text.yaml_nodes import Verbatim
@@ -115,7 +118,9 @@ def _is_for_ansible(value: Any) -> bool:
     return False
 
 
-def apply(secrets: Located, groups: Sequence[Group], diagnostics: Diagnostics) -> list[Group]:
+def apply(
+    secrets: Located, groups: Sequence[Group], previous: StackRecord, diagnostics: Diagnostics
+) -> list[Group]:
     """Return the groups with these secrets, which replace the inventory's values.
 
     A secret whose cluster or entry is not in the inventory is an error. Otherwise a misspelt name
@@ -135,9 +140,12 @@ def apply(secrets: Located, groups: Sequence[Group], diagnostics: Diagnostics) -
     result = []
     for name, group in zip(names, groups, strict=True):
         written = {key: located.value for key, located in group.vars.items()}
-        merged = _Merger(secrets.location, diagnostics).merge(
-            written, secrets.value.get(name), _SHAPE, (name,)
-        )
+        own = secrets.value.get(name)
+        is_from_state = "etcd_backup" not in written and find_chosen(previous.cluster(name))
+        if is_from_state and isinstance(own, Mapping):
+            # The state has these secrets too, and an error here would hold up a recovery.
+            own = {key: value for key, value in own.items() if key != "etcd_backup"}
+        merged = _Merger(secrets.location, diagnostics).merge(written, own, _SHAPE, (name,))
         vars_ = dict(group.vars)
         for key in _SHAPE.keys() & merged.keys():
             is_own = key not in written or merged[key] is not written[key]
@@ -246,7 +254,7 @@ class _Merger:
 
     def merge(self, written: Mapping[Any, Any], secrets: Any, shape: _Shape, path: _Path) -> Any:
         """Return `written` with the valid `secrets` merged in, and report the invalid ones."""
-        result = dict(written)
+        result = copy(written) if isinstance(written, TrueWithSecrets) else dict(written)
         if not _is_set(path[-1], secrets):
             return result
         with self._diagnostics.at(path_text(self._location, *path)):
@@ -295,7 +303,7 @@ def _backup_fields(value: Any) -> Any:
         fields = parameters.read(PARAMETERS["etcd_backup"], value)
     except InvalidValue:
         return None
-    return {} if fields is True else fields
+    return TrueWithSecrets() if fields is True else fields
 
 
 def _is_set(key: str, value: Any) -> bool:

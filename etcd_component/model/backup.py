@@ -16,6 +16,14 @@ METADATA_URL: Final = "http://169.254.169.254"
 """Default address of the instance metadata service: that of AWS."""
 USER: Final = "etcd-backup"
 """The user of etcd that takes snapshots."""
+RETENTION: Final = ("keep_last", "keep_hourly", "keep_daily", "keep_weekly")
+"""The fields of `Backup` that say how many backups are kept."""
+_PLACE: Final = ("kind", "url", "bucket", "prefix", "host", "directory")
+
+
+def place_of(target: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return those of a target's fields that say where its backups are."""
+    return tuple(target.get(name, "") for name in _PLACE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,6 +36,11 @@ class BackupTarget:
     """The settings with which the program on the nodes opens this kind of backup store."""
     secrets: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}), repr=False)
     """The store's secret settings, such as an S3 secret key or an SFTP private key."""
+
+    @property
+    def place(self) -> tuple[str, ...]:
+        """Where the backups are. It stays the same if the target is renamed."""
+        return place_of({"kind": self.kind, **self.options})
 
 
 @dataclass(frozen=True, slots=True)

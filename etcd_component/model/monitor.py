@@ -6,6 +6,7 @@ from typing import ClassVar
 
 from etcd_component.advice.terms import Terms
 from etcd_component.model.node import Node
+from etcd_component.model.omission import Omission
 
 RUNBOOK_URL = "docs/alerts.md"
 """The page that alerts link to by default.
@@ -38,6 +39,8 @@ class Monitor:
     """The machine's address in the state, if the checks before an update found it has changed."""
     terms: Terms = field(default=Terms.INVENTORY, compare=False)
     """Whether messages name inventory parameters or a program's arguments."""
+    omissions: tuple[Omission, ...] = field(default=(), compare=False)
+    """The unset fields that have their recorded choice instead of the default."""
     alerts_port: ClassVar[int] = 8880
     """Port of vmalert on loopback. VictoriaMetrics proxies its page of alerts."""
 

@@ -12,6 +12,7 @@ from etcd_component.model.backup import Backup, Restore
 from etcd_component.model.defrag import Defrag
 from etcd_component.model.delivery import Delivery
 from etcd_component.model.etcd_keys import etcd_key
+from etcd_component.model.omission import Omission
 from etcd_component.model.rbac import Client, Role, User
 
 Install = Literal["archive", "upload", "package", "preinstalled"]
@@ -173,6 +174,10 @@ class Settings:
     """The domains and networks that nodes reach without the proxy, sorted."""
     accept_demotion: tuple[str, ...] = field(default_factory=tuple)
     """The Patroni scopes, by name or prefix, whose primary an update may demote."""
+    unset: frozenset[str] = field(default=frozenset(), compare=False, repr=False)
+    """The paths of the parameters and fields that the configuration leaves to their defaults."""
+    omissions: tuple[Omission, ...] = field(default=(), compare=False)
+    """The unset parameters and fields that have their recorded choice instead of the default."""
 
     @property
     def allows_cert_logins(self) -> bool:

@@ -59,6 +59,7 @@ from etcd_component.plan.pki import (
 from etcd_component.plan.restore import fence_warnings, restore_refusals
 from etcd_component.plan.settings import (
     etcd_bugs,
+    omissions,
     options,
     plain_backups,
     preferred_leaders,
@@ -207,6 +208,7 @@ CHECKS: Final[Mapping[CheckStage, Sequence[Check]]] = {
         demotions.refuse_certain,
         deletion.refuse_in_use,
         early_edits.refusals,
+        omissions.refuse_unless_recovery,
         plain_backups.refuse_omission,
         unfilled_secrets.refuse_new,
         _each_cluster(published_passwords.refuse_in_new_cluster),

@@ -31,7 +31,7 @@ def cluster_document(cluster: Cluster) -> dict[str, Any]:
         },
         "users": {user.name: list(user.roles) for user in cluster.all_users},
         "clients": {client.name: client.kind for client in cluster.settings.clients},
-        "backup": _backup(cluster.settings.backup) if cluster.settings.backup else {},
+        "backup": backup_document(cluster.settings.backup) if cluster.settings.backup else {},
         **({"defrag": asdict(defrag)} if defrag else {}),
         **({"zones": asdict(zones)} if zones else {}),
         **({"proxy": proxy} if proxy["url"] else {}),
@@ -66,7 +66,8 @@ def without_access_keys(backup: Mapping[str, Any]) -> dict[str, Any]:
     return {**backup, "targets": targets}
 
 
-def _backup(backup: Backup) -> dict[str, Any]:
+def backup_document(backup: Backup) -> dict[str, Any]:
+    """Return the settings of backups without their secrets, as stored in the state."""
     names = (field.name for field in fields(backup) if field.name not in _OF_PASSPHRASE)
     values = {name: getattr(backup, name) for name in names}
     targets = {target.name: {"kind": target.kind, **target.options} for target in backup.targets}

@@ -76,7 +76,7 @@ def test_renumbering_and_renaming_are_rejected_and_removals_are_announced(  # no
     stack.write(inventory(nodes, 3, etcd_safeguard=True))
     assert stack.up().changed == {}
     assert_unchanged()
-    stack.write(three)
+    stack.edit(etcd_safeguard=False)
     stack.up()
     assert processes(nodes, 3) == before
 

@@ -69,7 +69,7 @@ def test_retained_member_stays_until_the_advice_is_followed(nodes, project, conn
         write_hosts(stack, nodes, {1: {}, 2: {}, 3: {}}, etcd_users={"bob": {"roles": ["root"]}})
         stack.up()
         assert "they keep running with their data" in stack.action("removal")
-        write_hosts(stack, nodes, {1: {}, 2: {}})
+        write_hosts(stack, nodes, {1: {}, 2: {}}, etcd_users={})
         text = words(stack.up())
     finally:
         program.write_text(usual)

@@ -18,6 +18,7 @@ from etcd_component.inventory.building import (
     local_targets,
     options,
     promoted,
+    recorded_choices,
 )
 from etcd_component.inventory.checks import trusted_cas
 from etcd_component.inventory.reading.groups import Group, Host
@@ -113,10 +114,21 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
     builders = [_build_instance(name, host, context, diagnostics) for host in group.hosts]
     instances = [*filter(None, builders)]
     cluster = ClusterBuilder(group, name, settings, instances, previous, context.needs_ca)
+    _keep_recorded_choices(cluster)
     if settings.install == "upload" and not context.offline:
         _check_archive_files(cluster, vars_, diagnostics)
     cluster.settings = trusted_cas.check_external_ca(cluster.cluster(), vars_, context, diagnostics)
     return cluster
+
+
+def _keep_recorded_choices(cluster: ClusterBuilder) -> None:
+    instances = tuple(builder.instance for builder in cluster.instances)
+    kept = recorded_choices.keep(
+        cluster.previous, Cluster(cluster.name, instances, cluster.settings)
+    )
+    cluster.settings = kept.settings
+    for builder, instance in zip(cluster.instances, kept.instances, strict=True):
+        builder.instance = instance
 
 
 def _with_defaults(vars_: Vars, defaults: Vars, diagnostics: Diagnostics) -> Vars:
@@ -178,6 +190,7 @@ def _build_settings(
     location, vars_ = group.location, group.vars
     values.setdefault("archive_url", releases.OFFICIAL_ARCHIVE)
     values["options"] = _read_options(values, vars_, diagnostics)
+    values["unset"] = recorded_choices.find_unset(vars_)
     access.read(values, vars_, diagnostics)
     backup.read(name, values, vars_, context, diagnostics)
     if "etcd_defrag" in vars_:

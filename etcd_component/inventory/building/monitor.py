@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from etcd_component import ssh
 from etcd_component.inventory import values
+from etcd_component.inventory.building import recorded_choices
 from etcd_component.inventory.checks import pasted_values
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.declarations import Declaration, readers, with_defaults
@@ -210,6 +211,7 @@ def build_monitor(
     if "listen" in fields:
         fields["listen_address"], fields["port"] = fields.pop("listen")
     monitor = Monitor(Node(address, login), runbook_url=context.runbook_url, **fields)
+    monitor = recorded_choices.keep_of_monitor(context.previous.monitor, monitor, located.value)
     pasted_values.check_monitor(located.location, monitor, context, diagnostics)
     return MonitorBuilder(located.location, monitor)
 

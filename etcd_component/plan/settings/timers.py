@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from etcd_component.model import Cluster
+from etcd_component.plan.settings import pruning
 from etcd_component.plan.settings.types import Switch, TimerChange, TimersPlan
 from etcd_component.render import desired_state
 from etcd_component.state.records.cluster import ClusterRecord
@@ -16,12 +17,12 @@ def build_plan(previous: ClusterRecord, cluster: Cluster) -> TimersPlan:
     if "targets" in former:
         former = desired_state.without_access_keys(former)  # Earlier releases recorded them.
     had_directory = any(each["kind"] == "directory" for each in former.get("targets", {}).values())
-    counts = {name: value for name, value in after["backup"].items() if name.startswith("keep_")}
+    new_keys = _new_access_keys(previous, cluster)
     return TimersPlan(
-        backup=_change(former, after["backup"], _new_access_keys(previous, cluster)),
+        backup=_change(former, after["backup"], new_keys),
         defrag=_change(before.get("defrag") or {}, after.get("defrag") or {}),
         ends_encryption=bool(former.get("recipients") and backup and not backup.encrypted_for),
-        keeps_fewer=any(count < former.get(name, 0) for name, count in counts.items()),
+        pruning=pruning.find(former, after["backup"], has_new_keys=bool(new_keys)),
         unavailable_backups=_departing_voters(previous, cluster) if had_directory else (),
     )
 

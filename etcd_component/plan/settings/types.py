@@ -90,14 +90,25 @@ class TimerChange:
 
 
 @dataclass(frozen=True, slots=True)
+class Pruning:
+    """The targets in which new settings delete backups that were kept so far."""
+
+    shortened: tuple[str, ...] = ()
+    """The targets that get a shorter retention."""
+    resumed: tuple[str, ...] = ()
+    """The targets that had `prune: false`. The next backup prunes them."""
+    is_immediate: bool = False
+    """Whether the update prunes `shortened` itself. Otherwise the next backup does."""
+
+
+@dataclass(frozen=True, slots=True)
 class TimersPlan:
     """What the update does to the timers for backups and defragmentation."""
 
     backup: TimerChange
     defrag: TimerChange
     ends_encryption: bool
-    keeps_fewer: bool
-    """Whether a count of the retention is lowered, so that the next backup prunes older ones."""
+    pruning: Pruning
     unavailable_backups: tuple[str, ...]
     """The voters that are lost or removed, so the backups on their disks are unavailable."""
 

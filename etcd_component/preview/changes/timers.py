@@ -2,8 +2,10 @@
 
 from collections.abc import Iterator
 
+from etcd_component.plan.settings import pruning
 from etcd_component.plan.settings.types import Switch
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.shared.backups.stores import is_pruned
 from etcd_component.text.words import join_words
 
 
@@ -29,14 +31,16 @@ def _backups(plan: ClusterPlan) -> Iterator[str]:
     change, backup = plan.timers.backup, plan.cluster.settings.backup
     if backup and change.switch is Switch.ON:
         yield f"backups are turned on (to {join_words(each.name for each in backup.targets)})"
+        is_pruning = any(is_pruned(each.options) for each in backup.targets)
+        if plan.previous.declines_backups and is_pruning:
+            yield "any earlier ones beyond the retention ARE DELETED at the first backup"
     elif change.switch is Switch.OFF:
         yield "backups are turned off; those in the targets are kept"
     elif change.switch is Switch.RECONFIGURE:
         yield f"backups get other settings ({join_words(change.settings)})"
     if plan.timers.ends_encryption:
         yield "new backups are no longer encrypted"
-    if plan.timers.keeps_fewer:
-        yield "fewer are kept, so at the next backup OLDER BACKUPS ARE DELETED"
+    yield from pruning.describe(plan.timers.pruning)
 
 
 def _defrag(plan: ClusterPlan) -> Iterator[str]:

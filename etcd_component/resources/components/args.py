@@ -520,8 +520,8 @@ class EtcdClusterArgs:
     """Validity of a generated CA. An existing CA is kept as it is. In days. Default: 7300."""
     backup: BackupArgs | bool | str | Mapping[str, Any] | None = field(default=None, repr=False)
     """Back up the cluster. true takes a snapshot every hour, into a directory of the nodes. See
-    etcd-cluster help backup. Default: true if the cluster is new or has backups; else false, with a
-    warning."""
+    etcd-cluster help backup. Default: true if the cluster is new or has the default backups;
+    without backups false, with a warning."""
     restore: RestoreArgs | Mapping[str, Any] | None = field(default=None, repr=False)
     """Restore the whole cluster from a backup. What was written since the backup is lost; every
     member keeps a copy of its former data. See etcd-cluster help restore."""

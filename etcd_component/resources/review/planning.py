@@ -13,7 +13,7 @@ from etcd_component.advice.text import Text
 from etcd_component.command_lines import message_protocol
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import Configuration, secrets_provider
-from etcd_component.inventory.building import default_backup
+from etcd_component.inventory.building import recorded_choices
 from etcd_component.model import Cluster
 from etcd_component.plan.adoption import adopted_cluster
 from etcd_component.plan.build import plan_cluster, plan_stack
@@ -32,7 +32,7 @@ from etcd_component.state.records.stack import StackRecord
 
 
 def first_plan(configuration: Configuration, run: EngineRun) -> StackPlan:
-    """Plan the clusters with their recorded version, backups and adoption; mark them reviewed."""
+    """Plan the clusters with their recorded version, choices and adoption; mark them reviewed."""
     clusters = tuple(
         _complete_from_record(run.previous.cluster(each.name), each)
         for each in configuration.clusters
@@ -93,7 +93,7 @@ def _declared_provider(run: EngineRun) -> SecretsProvider | None:
 
 
 def _complete_from_record(previous: ClusterRecord, cluster: Cluster) -> Cluster:
-    cluster = default_backup.from_record(previous, _with_running_version(previous, cluster))
+    cluster = recorded_choices.keep(previous, _with_running_version(previous, cluster))
     return adopted_cluster.from_record(previous, cluster)
 
 

@@ -207,9 +207,10 @@ def test_losing_the_sites_passphrase_is_refused_unless_backups_were_unencrypted(
             load(on, environ=environ, previous=previous, **own)
     (warning,) = load(on, environ=environ, previous=unencrypted, **own).warnings
     assert "backups are not encrypted" in warning
-    for previous in (LastUpdate(), encrypted):
-        with pytest.raises(InvalidInventory, match=r"not be encrypted.*set etcd_backup to true"):
-            load({}, environ=environ, previous=previous, **own)
+    with pytest.raises(InvalidInventory, match=r"not be encrypted.*set etcd_backup to true"):
+        load({}, environ=environ, previous=LastUpdate(), **own)
+    (kept,) = load({}, environ=environ, previous=encrypted, **own).clusters
+    assert kept.settings.backup.is_encrypted
     # To set it would be an error.
     assert not load({"etcd_backup": False}, environ=environ, previous=LastUpdate(), **own).warnings
 

@@ -227,7 +227,7 @@ def test_a_backup_is_taken_before_a_change_of_version_or_ca(changed: dict[str, A
 def test_changes_to_backups_are_reported() -> None:
     offsite = BackupTarget("offsite", "s3", {"bucket": "one"}, {"secret_key": "hidden"})
     before = Backup(targets=(offsite,))
-    assert "; backups are turned on (to offsite)." in summary(after(), cluster(1, backup=before))
+    assert "; backups are turned on (to offsite);" in summary(after(), cluster(1, backup=before))
     left_behind = after(backup=before)
     assert summary(left_behind, cluster(1, backup=before)) == NO_CHANGES
     target = dataclasses.replace(offsite, options={"bucket": "two"})
@@ -241,7 +241,7 @@ def test_changes_to_backups_are_reported() -> None:
     encrypted = after(backup=dataclasses.replace(before, recipients=("age1a",)))
     assert summary(encrypted, cluster(1, backup=before)).endswith("are no longer encrypted.")
     longer = after(backup=dataclasses.replace(before, keep_weekly=52))
-    assert summary(longer, cluster(1, backup=before)).endswith("OLDER BACKUPS ARE DELETED.")
+    assert "OLDER BACKUPS ARE DELETED in offsite" in summary(longer, cluster(1, backup=before))
     more = cluster(1, backup=dataclasses.replace(before, keep_daily=30))
     assert "DELETED" not in summary(left_behind, more)
 

@@ -8,7 +8,7 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from etcd_component.inventory.building import default_backup
+from etcd_component.inventory.building import recorded_choices
 from etcd_component.model import InvalidInventory, Monitor, resource_names
 from etcd_component.state import last_update, release_0_1
 from etcd_component.state.values import as_secret, is_secret
@@ -65,4 +65,4 @@ def model(read, previous):
     renamed = follow_renames(INVENTORY, str(refusal.value))
     # In that stack, the monitor opened this port.
     (cluster,), _ = read(renamed | {"all": {"vars": {"etcd_exporter_port": 2381}}})
-    return default_backup.from_record(record_of(previous), cluster)
+    return recorded_choices.keep(record_of(previous), cluster)
