@@ -11,7 +11,7 @@ from etcd_component.plan.members.removals import find_undeclared, group_by_clust
 from etcd_component.plan.observations import Occupants
 from etcd_component.plan.restore import fence_warnings
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.preview import retain_option
+from etcd_component.preview import kept_copies, retain_option
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.state.records.instance import InstanceRecord
 from etcd_component.state.records.stack import StackRecord
@@ -66,6 +66,7 @@ def describe_leaving(
                 clauses.append("only members that were handed back keep running with their data")
             unless = retain_option.deleted_with_caveat(each.deleted_with for each in removed)
             yield join("; ", [*clauses, *unless])
+            yield from kept_copies.describe_backups(previous.cluster(name), removed, whole=whole)
         if lost := [each for each in instances if each.lost]:
             yield sentence(
                 _names_with_addresses(lost),
@@ -108,7 +109,7 @@ def _removal_clauses(
     if kept := [each for each in removed if not each.removes_data]:
         yield Text("{data} is kept ({etcd_rm_data:false})", data=_name_data(kept))
     if whole and deleted and any(each.final_snapshot for each in removed):
-        yield f"a final snapshot stays in {FINAL_SNAPSHOTS} on each node"
+        yield f"a final snapshot stays in {FINAL_SNAPSHOTS} on each node, until you delete it"
     elif whole and deleted:
         yield Text(
             "no final snapshot is taken (that needs an update with {etcd_final_snapshot:true})"

@@ -68,3 +68,29 @@ def test_data_kept_by_destroy_are_not_overwritten_by_a_new_cluster(
     assert refused.status != 0
     assert "/data/etcd holds the data of etcd-1 of cluster etcd" in refused.text
     assert shell(nodes, FIRST, "ls /data/etcd") == "member"
+
+
+def test_the_backups_that_stay_are_named_and_the_printed_commands_delete_them(nodes, project):
+    target = {"kind": "directory", "directory": "/srv/backups"}
+    backup = {"targets": {"own": target}}
+    stack = project.stack(inventory(nodes, 2, etcd_backup=backup))
+    assert "unencrypted backups go to /srv/backups on the nodes" in stack.preview().text
+    stack.up()
+    stack.action("backup")
+
+    def follow(printed, where, number):
+        print(printed)
+        (command,) = set(re.findall(rf"stay in /srv/backups on {where};.*?`(find .*?)`", printed))
+        assert ".db" in shell(nodes, number, "touch /srv/backups/other; ls /srv/backups")
+        assert shell(nodes, number, f"{command}; ls /srv/backups") == "other"
+        return command
+
+    stack.write(inventory(nodes, 1, etcd_backup=backup))
+    shrunk = stack.up().text
+    command = follow(shrunk, "this machine", FIRST + 1)
+    assert "Backups stay in /srv/backups on etcd-2; to delete them, unless" in shrunk
+
+    destroyed = stack.action("destroy", "--yes", "--skip-preview")
+    assert follow(destroyed, "each voter", FIRST) == command
+    assert "Backups stay in /srv/backups on this machine" in destroyed
+    assert "It is not encrypted, and stays until you delete it" in destroyed

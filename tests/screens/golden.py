@@ -24,6 +24,7 @@ _LEFT_OUT = re.compile("|".join(_ON_A_BUSY_MACHINE))
 _VARYING = {
     r"SHA256:[\w+/]{43}": "SHA256:FINGERPRINT",
     r"\d{8}T\d{6}Z-r\d+-\w{8}": "TIME-REVISION-ID",
+    r"(?<=\?T\*-)\w{8}": "ID",
     r"\d{8}-\d{6}": "DATE-TIME",
     r"\d{4}-\d\d-\d\d": "YYYY-MM-DD",
     r"\d\d:\d\d(:\d\d)? UTC": "HH:MM:SS UTC",

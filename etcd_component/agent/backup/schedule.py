@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.backup import encryption, plain_shares, trial
+from etcd_component.agent.backup import encryption, left_behind, plain_shares, trial
 from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.instance import Instance
@@ -47,6 +47,7 @@ def install(run: Run[RemovableOptions]) -> None:
         faults = list(trial.find_faults(instance, settings, service))
     if faults:
         refuse(f"{instance.name}: backups were not changed: {'; '.join(faults)}")
+    left_behind.record_targets(paths, settings)
     files.atomic_write(paths.backup_settings, run.stdin, 0o600)
     if not is_running:
         units.install(texts)
@@ -166,4 +167,5 @@ def is_installed(paths: Paths) -> bool:
 def uninstall(paths: Paths) -> None:
     """Remove timer and settings. Backups stay."""
     units.remove(BACKUP.unit_names(paths))
+    left_behind.record_targets(paths)
     files.remove(paths.backup_settings, paths.backup_record)

@@ -118,9 +118,10 @@ def take(paths: Paths, name: str, source: Path) -> str:
     finally:
         files.remove(part)
     origin = source.parents[1].name
+    kept = f"Its final snapshot is {file}. It is not encrypted, and stays until you delete it."
     if origin == "member" or is_lost(source):
-        return f"Its final snapshot is {file}."
+        return kept
     return (
-        f"Its final snapshot is {file}. It was made from the copy {origin}, so that of another node"
-        " or of an interrupted run may have newer data."
+        f"{kept} It was made from the copy {origin}, so that of another node or of an interrupted"
+        " run may have newer data."
     )

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.install import guard
+from etcd_component.agent.backup import left_behind
+from etcd_component.agent.install import final_snapshot, guard
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import complain, refuse
-from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS, Paths
 from etcd_component.shared.operations.verdict import Proceed
 
 if TYPE_CHECKING:
@@ -89,4 +90,8 @@ def _describe_instance(
     ]
     if word == "uninstall" and state.has_membership:
         lines.append("  member    joined; it still counts for the quorum unless it leaves first")
+    if word == "uninstall" and options.remove_data:
+        if not options.no_final_snapshot and final_snapshot.find_database(paths, state):
+            lines.append(f"A final snapshot stays in {FINAL_SNAPSHOTS}, until you delete it.")
+        lines += left_behind.describe(paths, has_left=state.has_left)
     return lines

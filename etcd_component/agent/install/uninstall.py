@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.backup import verify
+from etcd_component.agent.backup import left_behind, verify
 from etcd_component.agent.decide import conflicts
 from etcd_component.agent.decide.unit_names import NameUse
 from etcd_component.agent.etcd import leadership
@@ -71,6 +71,8 @@ class _Removal:
     database: Path | None = None
     """The file to make the final snapshot from."""
     data_stay: bool = False
+    has_left: bool = False
+    """Whether the member has left a cluster that goes on."""
     kept: list[str] = field(default_factory=list)
 
     @property
@@ -184,12 +186,10 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         _remove_data(removal)
     if claimed := claim_file.read(paths):
         own_files.remove_uploads(removal.name, claimed.address)
-    if missing := mounts.find_missing(paths.snapshots):
-        removal.keep(f"Any snapshots remain in {paths.snapshots}: {missing.point} is not mounted.")
-    elif removal.is_known and paths.snapshots.is_dir():
-        _clear_snapshot_directory(removal)
+    _remove_snapshots(removal)
     if removal.name and removal.options.remove_data:
         files.remove_tree(paths.former)
+    _note_backups(removal)
     # The claim is deleted last, so that an interrupted run can be repeated.
     own_files.remove_configuration(paths)
     files.remove(paths.current)
@@ -203,6 +203,12 @@ def _uninstall(run: Run, removal: _Removal) -> None:
     else:
         # The former tool may run etcd here, after a hand-back.
         say(f"etcd-node has no instance of cluster {paths.cluster} on this machine.{kept}")
+
+
+def _note_backups(removal: _Removal) -> None:
+    if removal.name:
+        for sentence in left_behind.describe(removal.paths, has_left=removal.has_left):
+            removal.keep(sentence)
 
 
 def _stop_for_good(run: Run, removal: _Removal) -> None:
@@ -235,7 +241,7 @@ def _emptied_directories(removal: _Removal) -> Iterator[Path]:
 def _plan_removal(run: Run[UninstallOptions], state: NodeState) -> _Removal:
     paths = run.paths
     claimed = claim_file.read(paths)
-    removal = _Removal(run.options, paths)
+    removal = _Removal(run.options, paths, has_left=state.has_left)
     if claimed:
         removal.name = claim_file.read_holder(paths).name
         removal.data = Path(claimed.data) if claimed.data else None
@@ -309,6 +315,14 @@ def _remove_data(removal: _Removal) -> None:
         kept = data_directory.remove(real, removal.paths.made_parent, others)
         removal.data_stay = bool(kept)
         removal.keep(f"Its data in {real} was deleted. {kept}".rstrip())
+
+
+def _remove_snapshots(removal: _Removal) -> None:
+    paths = removal.paths
+    if missing := mounts.find_missing(paths.snapshots):
+        removal.keep(f"Any snapshots remain in {paths.snapshots}: {missing.point} is not mounted.")
+    elif removal.is_known and paths.snapshots.is_dir():
+        _clear_snapshot_directory(removal)
 
 
 def _clear_snapshot_directory(removal: _Removal) -> None:

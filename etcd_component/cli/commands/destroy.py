@@ -27,6 +27,7 @@ from etcd_component.observe.nodes import dependent_units, installed_instances
 from etcd_component.plan.destroy import erased_members
 from etcd_component.plan.engine import from_0_1
 from etcd_component.plan.observations import PatroniView
+from etcd_component.preview import kept_copies
 from etcd_component.preview.dependent_units import warnings
 from etcd_component.preview.removals import describe_leaving, describe_replaced
 from etcd_component.shared.adoption.found import OURS
@@ -123,7 +124,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
             _confirm("Destroy it nevertheless?", "--yes")
     status = _destroy(stack, previous, uninstalls, failed, question, flags)
     if status == 0:
-        _say_what_is_left(previous, failed)
+        _say_what_is_left(previous, handed_back, failed)
     # Even a failed destroy may have stopped the members. So after a failure, repeat the warnings
     # about PostgreSQL that were shown before the destroy.
     gone = _postgresql_warnings(primaries.describe_finished_destroy, views)
@@ -208,7 +209,13 @@ def _say_how_to_log_in(stack: str, failed: Sequence[Login]) -> None:
     )
 
 
-def _say_what_is_left(previous: StackRecord, failed: Mapping[str, tuple[str, str]]) -> None:
+def _say_what_is_left(
+    previous: StackRecord, handed_back: Mapping[str, bool], failed: Mapping[str, tuple[str, str]]
+) -> None:
+    for record in previous.clusters.values():
+        texts = [*kept_copies.describe_backups(record, [*record.installed], whole=True)]
+        if texts and _stops_members(record, handed_back):
+            terminal.paragraphs("", *(f"{text}." for text in texts))
     if failed:
         terminal.say(
             "", "Everything else was destroyed. When these machines are back, run there as root:"

@@ -235,7 +235,7 @@ RESTORE_FIELDS: Final = with_defaults(
         "rm_former_data",
         types.BOOLEAN,
         "Delete the data from before the restore, which each node has kept. Set it in a later edit,"
-        " once the restored data has turned out to be right.",
+        " once the restored data has turned out to be right. Backups stay.",
         example=True,
     ),
 )

@@ -520,7 +520,7 @@ _REMOVAL: Final = (
     Parameter(
         "etcd_rm_data",
         types.BOOLEAN,
-        "Delete the data of an instance that is removed.",
+        "Delete the data of an instance that is removed. Backups stay.",
         example=False,
     ),
     Parameter(

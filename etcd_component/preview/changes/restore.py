@@ -7,6 +7,7 @@ from etcd_component.advice.text import Text, join, parameter
 from etcd_component.model import Cluster, Restore
 from etcd_component.plan.access.client_needs import may_have_patroni
 from etcd_component.plan.types import ClusterPlan, RestorePlan
+from etcd_component.preview import kept_copies
 from etcd_component.preview.changes.phrases import names_with_addresses
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.io.printable import printable
@@ -20,6 +21,7 @@ def changes(plan: ClusterPlan) -> Iterator[str]:
     """Describe a restore that the update finds done, gives up or cleans up after."""
     if plan.deletes_former_data:
         yield "each node DELETES ITS DATA FROM BEFORE THE RESTORE (rm_former_data)"
+        yield from kept_copies.describe_earlier_backups(plan.previous)
     restore = plan.restore
     if restore and restore.wanted.done_on:
         yield from _describe_done_restore(plan.cluster, restore.wanted)

@@ -11,7 +11,7 @@ from etcd_component.advice.text import Text, join
 from etcd_component.plan.engine import from_0_1
 from etcd_component.plan.monitor.types import MonitorPlan
 from etcd_component.plan.types import ClusterPlan, Mode, StackPlan
-from etcd_component.preview import zones
+from etcd_component.preview import kept_copies, zones
 from etcd_component.preview.changes import (
     access,
     adopted_settings,
@@ -54,7 +54,9 @@ def summarize(
         for each in plan.clusters
         if (parts := _paragraph(each, [*_cluster_changes(each, up_to_date)]))
     ]
-    sentences += [("Then " if sentences else "") + text + "." for text in leaving]
+    sentences += [
+        ("Then " if sentences and not text[0].isupper() else "") + text + "." for text in leaving
+    ]
     sentences += (text for each in plan.clusters for text in timers.describe_lost_backups(each))
     if {cluster.name for cluster in clusters} & {*from_0_1.migrating_clusters(previous)}:
         sentences.append("The files of release 0.1 on the nodes are converted; all data stays.")
@@ -96,6 +98,7 @@ def _cluster_changes(plan: ClusterPlan, up_to_date: Collection[str]) -> Iterator
     yield from instances.describe_lost(plan)
     yield from instances.describe_joins(plan)
     if plan.mode is Mode.CREATE:
+        yield from kept_copies.describe_destinations(plan.cluster)
         return
     yield from timers.announce_backup(plan)
     yield from certificates.changes(plan)

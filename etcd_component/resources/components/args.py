@@ -332,7 +332,7 @@ class RestoreArgs:
     still keep the former data. Default: False."""
     rm_former_data: bool | None = None
     """Delete the data from before the restore, which each node has kept. Set it in a later edit,
-    once the restored data has turned out to be right. Default: False."""
+    once the restored data has turned out to be right. Backups stay. Default: False."""
 
 
 @dataclass(kw_only=True)
@@ -530,7 +530,7 @@ class EtcdClusterArgs:
     remove what is protected, first apply false in an update of its own. Default: only a destroy is
     refused, if the cluster has clients, users or pigsty_paths, or was adopted."""
     rm_data: bool | None = None
-    """Delete the data of an instance that is removed. Default: True."""
+    """Delete the data of an instance that is removed. Backups stay. Default: True."""
     final_snapshot: bool | None = None
     """When the cluster is destroyed, keep a snapshot in /var/backups/etcd/final on each node.
     Default: True."""

@@ -104,6 +104,8 @@ class Paths:
     """The names of the directories that the agent has made in the data directory; one a line."""
     backup_settings = _Kept("backup.json")
     """The schedule and the targets of backups, with passwords and keys."""
+    former_targets = _Kept("former-targets.json")
+    """Where backups went before an edit or a removal ended that; without secrets."""
     defrag_settings = _Kept("defrag.json")
     """The rule for defragmentations, and the password of the timer's user."""
     adoption = _Kept("adoption.json")

@@ -101,14 +101,14 @@ def test_a_deleted_group_is_reported_as_a_destroyed_cluster(three: LastUpdate) -
         (
             "cluster prod is destroyed: prod-1 (10.10.10.20) stops; its data in /data/etcd is"
             " deleted (etcd_rm_data);"
-            " a final snapshot stays in /var/backups/etcd/final on each node"
+            " a final snapshot stays in /var/backups/etcd/final on each node, until you delete it"
         ),
     )
     assert tuple(describe_leaving(stack_of(three))) == (
         (
             "cluster etcd is destroyed: etcd-1 (10.10.10.10), etcd-2 (10.10.10.11) and etcd-3"
             " (10.10.10.12) stop; their data in /data/etcd is deleted (etcd_rm_data);"
-            " a final snapshot stays in /var/backups/etcd/final on each node"
+            " a final snapshot stays in /var/backups/etcd/final on each node, until you delete it"
         ),
     )
     assert tuple(describe_leaving(StackRecord())) == ()
@@ -381,7 +381,8 @@ def test_the_removals_of_a_destroy_are_printed(
     assert main() == 0
     assert capsys.readouterr().out == (
         "cluster etcd is destroyed: etcd-1 (10.10.10.10) stops; its data in /data/etcd is deleted"
-        " (etcd_rm_data); a final snapshot stays in /var/backups/etcd/final on each node\n"
+        " (etcd_rm_data); a final snapshot stays in /var/backups/etcd/final on each node, until you"
+        " delete it\n"
     )
     program.write_text("#!/bin/sh\necho 'error: no stack' >&2\nexit 255\n")
     assert main() == 1

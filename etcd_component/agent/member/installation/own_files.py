@@ -52,7 +52,7 @@ def remove_configuration(paths: Paths) -> None:
     files.remove(
         *paths.member_files, *drift.list_checksum_files(paths), paths.made_parent, paths.staged_unit
     )
-    files.remove(paths.own_data)
+    files.remove(paths.own_data, paths.former_targets)
 
 
 def remove_uploads(name: str, address: str) -> None:
