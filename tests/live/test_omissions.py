@@ -14,20 +14,21 @@ pytestmark = [pytest.mark.feature("backup"), pytest.mark.slow]
 CHOSEN = {"keep_last": 90, "passphrase": "five words of my own"}
 
 
+def stored(nodes):
+    return set(shell(nodes, FIRST, "find /var/backups/etcd -name '*.db*' -type f").split())
+
+
+def settings(nodes):
+    return shell(nodes, FIRST, "find /var/lib/etcd-node /etc -name backup.json | xargs md5sum")
+
+
 def test_backups_outlast_their_missing_mapping(nodes, project, connect, tmp_path):
     def write(**variables):
         hosts.write_text(yaml.safe_dump(inventory(nodes, 1, **variables)["inventory"]))
 
-    def stored():
-        return set(shell(nodes, FIRST, "find /var/backups/etcd -name '*.db*' -type f").split())
-
-    def settings():
-        return shell(nodes, FIRST, "find /var/lib/etcd-node /etc -name backup.json | xargs md5sum")
-
-    def up():
-        outcome = stack.attempt("up", "--yes")
-        assert outcome.status == 0, outcome.text
-        return words(outcome)
+    def up(**variables):
+        write(**variables)
+        return " ".join(stack.action("up", "--yes").split())
 
     hosts, shared = tmp_path / "hosts.yml", tmp_path / "group_vars" / "etcd.yml"
     shared.parent.mkdir()
@@ -38,7 +39,7 @@ def test_backups_outlast_their_missing_mapping(nodes, project, connect, tmp_path
     connect(stack)("put", "/before", "1")
     for _ in range(5):
         stack.action("backup")
-    before, installed = stored(), settings()
+    before, installed = stored(nodes), settings(nodes)
     assert len(before) >= 5
     assert "backup.json" in installed
 
@@ -46,32 +47,26 @@ def test_backups_outlast_their_missing_mapping(nodes, project, connect, tmp_path
     refused = stack.attempt("up", "--yes")
     assert refused.status != 0, refused.text
     assert "other than the default settings (keep_last and encryption)" in words(refused)
-    print(refused.text)  # TMP
     assert read_status(stack).exit == 0
     for command in ("backup", "backups", "backup-verify", "defrag"):
         stack.action(command)
 
     connect(stack)("put", "/after", "1")
-    write(etcd_restore={"from": "latest", "number": 1})
-    assert "This update keeps the recorded choice" in up()
+    assert "keeps the recorded choice" in up(etcd_restore={"from": "latest", "number": 1})
     assert keys(connect(stack)) == ["/before"]
-    assert settings() == installed
-    assert stored() > before
-    assert all(name.endswith(".age") for name in stored())
+    assert settings(nodes) == installed
+    assert stored(nodes) > before
+    assert all(name.endswith(".age") for name in stored(nodes))
 
-    before = stored()
-    write(etcd_backup=False)
-    up()
-    write(etcd_backup=CHOSEN)
-    up()
-    assert stored() >= before
+    before = stored(nodes)
+    up(etcd_backup=False)
+    up(etcd_backup=CHOSEN)
+    assert stored(nodes) >= before
 
-    write(etcd_backup=True)
-    assert "OLDER BACKUPS ARE DELETED in local during this update" in up()
-    assert before - stored()
+    assert "OLDER BACKUPS ARE DELETED in local at once" in up(etcd_backup=True)
+    assert before - stored(nodes)
 
-    write(etcd_rm_data=False)
-    up()
+    up(etcd_rm_data=False)
     write()
     assert "etcd_rm_data is not set" in words(stack.attempt("up", "--yes"))
     stack.action("destroy", "--yes")

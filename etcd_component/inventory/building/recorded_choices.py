@@ -57,7 +57,7 @@ def keep(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     without the state.
     """
     settings = _choose_default_backup(previous, cluster.settings)
-    for find in (_backup, _safeguard, _rm_data, _history, _permissions):
+    for find in (_backup, _safeguard, _pigsty_paths, _rm_data, _history, _permissions):
         for omission, fields in find(previous, settings):
             settings = replace(settings, **fields, omissions=(*settings.omissions, omission))
     instances = []
@@ -131,6 +131,16 @@ def _safeguard(previous: ClusterRecord, settings: Settings) -> Iterator[_Choice]
     if "etcd_safeguard" in settings.unset and settings.safeguard is None and was_set:
         harm = "allow the removal of members with their data"
         yield Omission("etcd_safeguard", harm, recorded=True, default=False), {"safeguard": True}
+
+
+def _pigsty_paths(previous: ClusterRecord, settings: Settings) -> Iterator[_Choice]:
+    # An adopted cluster takes its default from what the adoption has found.
+    is_default = "etcd_pigsty_paths" in settings.unset and settings.pigsty_paths is None
+    were_kept = any(each.has_pigsty_paths for each in previous.installed)
+    if is_default and were_kept and not previous.adoption.found:
+        harm = "stop updating Pigsty's files, which also protect the cluster from a destroy"
+        omission = Omission("etcd_pigsty_paths", harm, recorded=True, default=False)
+        yield omission, {"pigsty_paths": True}
 
 
 def _rm_data(previous: ClusterRecord, settings: Settings) -> Iterator[_Choice]:

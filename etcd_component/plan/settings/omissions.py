@@ -10,7 +10,7 @@ from typing import Final
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
-from etcd_component.advice.text import Text, aside, join, parameter
+from etcd_component.advice.text import Text, aside, parameter
 from etcd_component.etcd_api.auth import declared_name
 from etcd_component.model import Backup, backup, defrag
 from etcd_component.model.omission import Omission
@@ -104,14 +104,14 @@ def _describe_backup(kept: Backup) -> tuple[str, Remedy]:
     before, after = backup_document(kept), backup_document(Backup())
     differing = [name for name in after if before[name] != after[name]]
     names = ["encryption" if name == "recipients" else name for name in differing]
-    effects = ["takes the default settings", *pruning.describe(pruning.find(before, after))]
+    effects = [*pruning.describe(pruning.find(before, after))]
     if kept.is_encrypted:
         effects.append("new backups are no longer encrypted")
     remedy = Remedy(
-        "give {name} its mapping again, in a place that is read. Or set {etcd_backup:false}, which"
-        " takes no more backups, and keeps all stored ones. Or set {etcd_backup:true}, which"
-        " {effects}",
+        "give {name} its mapping again. Or set {etcd_backup:false}, which"
+        " takes no more backups, and keeps all stored ones. Or set {etcd_backup:true} for the"
+        " default settings{effects}",
         name=Edit("etcd_backup", EditKind.REVERT),
-        effects=join("; ", effects),
+        effects=f": {', and '.join(effects)}" if effects else "",
     )
     return f"the backups have other than the default settings ({join_words(names)})", remedy

@@ -34,7 +34,7 @@ def find(
 def describe(pruning: Pruning) -> Iterator[str]:
     """Yield a clause for each reason why backups are deleted."""
     if pruning.shortened:
-        when = "during this update" if pruning.is_immediate else "at the next backup"
+        when = "at once" if pruning.is_immediate else "at the next backup"
         targets = join_words(pruning.shortened)
         yield f"fewer are kept, so OLDER BACKUPS ARE DELETED in {targets} {when}"
     if pruning.resumed:

@@ -64,7 +64,7 @@ def test_an_update_without_the_mapping_is_refused_with_three_ways_out():
     assert "(keep_daily and encryption)" in text
     assert "its mapping" in text
     assert "etcd_backup: false, which takes no more backups, and keeps all" in text
-    assert "OLDER BACKUPS ARE DELETED in local during this update" in text
+    assert "OLDER BACKUPS ARE DELETED in local at once" in text
     assert "no longer encrypted" in text
     assert PASSPHRASE not in text
 
@@ -152,6 +152,7 @@ def target(**fields):
         (target(**NODE, prune=False), target(**NODE), target(**NODE, prune=True)),
         (target(**OFFSITE, lock_days=9), target(**OFFSITE), target(**OFFSITE, lock_days=0)),
         ({"safeguard": True}, {}, {"safeguard": False}),
+        ({"pigsty_paths": True}, {}, {"pigsty_paths": False}),
         ({"rm_data": False}, {}, {"rm_data": True}),
         ({"compaction_retention": "72h"}, {}, {"compaction_retention": "24h"}),
         ({"compaction_retention": 0}, {}, {"compaction_retention": "24h"}),
@@ -232,7 +233,7 @@ def test_the_monitor_keeps_its_choices(field, chosen, default):
 @pytest.mark.parametrize(
     ("before", "after", "clause"),
     [
-        ({"keep_daily": 90}, True, "ARE DELETED in local during this update"),
+        ({"keep_daily": 90}, True, "ARE DELETED in local at once"),
         (
             {"keep_daily": 90},
             {"keep_daily": 7, "targets": {"a": NODE, "b": NODE | {"directory": "/srv/b"}}},
