@@ -56,6 +56,15 @@ def hint(name: object, known: Iterable[str], otherwise: str) -> str:
     return f"did you mean {suggestion}?" if suggestion else otherwise
 
 
+def is_one_typo(name: str, known: str) -> bool:
+    """Return whether a name has one character wrong, missing, added, or swapped with the next."""
+    # One typo cannot change both ends of a name, so most names need no distance.
+    is_near = abs(len(name) - len(known)) <= 1 and (
+        name[:2] == known[:2] or name[-2:] == known[-2:]
+    )
+    return is_near and len({*name} ^ {*known}) <= 2 and _distance(name, known) == 1  # noqa: PLR2004
+
+
 def _words(name: str) -> list[str]:
     words = name.strip().lower().replace("-", "_").split("_")
     return [_ABBREVIATED.get(word, word) for word in words]

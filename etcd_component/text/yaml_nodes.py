@@ -278,6 +278,9 @@ class _Composer:
             fix = "define its anchor above, or put a text that begins with * in quotes"
             raise Unreadable(_line(event), "an alias has no anchor", fix)
         if (anchored := self._anchors[event.anchor]) is None:
+            if not self._is_counted:
+                # Another program may read the loop. `value_of` refuses this tag anywhere else.
+                return yaml.ScalarNode(f"{_YAML}loop", "", event.start_mark)
             problem = f"the anchor &{event.anchor} contains its own alias"
             raise Unreadable(_line(event), problem, "write the value itself")
         self._aliased += anchored.values
@@ -336,44 +339,119 @@ class _Composer:
                 raise Unreadable(_line(event), *TOO_DEEP)
 
 
-Duplicates = list[tuple[tuple[str, ...], int]]
-"""Duplicate keys of mappings, each as its full key path and its line."""
+Duplicates = list[Unreadable]
+"""The keys of mappings that have more than one value."""
 
 
-def value_of(node: yaml.Node, duplicates: Duplicates, path: tuple[str, ...] = ()) -> Any:
+def value_of(
+    node: yaml.Node,
+    duplicates: Duplicates,
+    is_foreign: IsForeign = lambda _: False,
+    path: tuple[str, ...] = (),
+) -> Any:
     """Convert a node to a dict with text keys, a list, a scalar, None or Foreign.
 
     Text with Ansible's tag `!unsafe` is Verbatim. A repeated key is added to `duplicates`, and its
-    last value is the one that is read. Raises Unreadable.
+    last value is the one that is read. Raises Unreadable. The parts for which `is_foreign` is true
+    may have any form.
     """
     is_scalar = isinstance(node, yaml.ScalarNode)
     if is_scalar and node.tag == _TEXT:
         return node.value
+    if is_foreign(path):
+        return _foreign_value(node)
     if node.tag.startswith("!"):
         return Verbatim(node.value) if is_scalar and node.tag == "!unsafe" else Foreign(node.tag)
     if isinstance(node, yaml.MappingNode):
         _check_tag(node, "map")
-        return _mapping(node, duplicates, path)
+        return _mapping(node, duplicates, is_foreign, path)
     if isinstance(node, yaml.SequenceNode):
         _check_tag(node, "seq")
-        return [value_of(child, duplicates, path) for child in node.value]
+        return [value_of(child, duplicates, is_foreign, path) for child in node.value]
     _check_tag(node, "null", "bool", "int", "float", "merge")
     return scalar(node)
 
 
-def _mapping(node: yaml.MappingNode, duplicates: Duplicates, path: tuple[str, ...]) -> Any:
-    seen = set()
-    for key, _ in node.value:
-        if key.tag != _MERGE and isinstance(key, yaml.ScalarNode):
-            if key.value in seen:
-                duplicates.append(((*path, key.value), _line(key)))
-            seen.add(key.value)
-    read = {key: value_of(child, duplicates, (*path, key)) for key, child in entries(node).items()}
+def _foreign_value(node: yaml.Node) -> Any:
+    """Convert another program's value, which is only searched for misplaced variables.
+
+    The values of a mapping that have no key of their own are in a list under the key "".
+    """
+    if isinstance(node, yaml.SequenceNode):
+        return [*map(_foreign_value, node.value)]
+    if not isinstance(node, yaml.MappingNode):
+        return Foreign(node.tag) if node.tag.startswith("!") else scalar(node)
+    try:
+        children = entries(node)
+    except Unreadable:
+        children = {k.value: v for k, v in node.value if isinstance(k, yaml.ScalarNode)}
+    read = {key: _foreign_value(child) for key, child in children.items()}
+    kept = {*children.values()}
+    rest = [_foreign_value(v) for k, v in node.value if k.tag != _MERGE and v not in kept]
+    return {**read, "": [read.get(""), *rest]} if rest else read
+
+
+def _mapping(
+    node: yaml.MappingNode, duplicates: Duplicates, is_foreign: IsForeign, path: tuple[str, ...]
+) -> Any:
+    children = entries(node)
+    duplicates += (error for key, error in _repeats(node, children) if not is_foreign((*path, key)))
+    read = {
+        key: value_of(child, duplicates, is_foreign, (*path, key))
+        for key, child in children.items()
+    }
     if len(read) == 1 and isinstance(unsafe := read.get("__ansible_unsafe"), str):
         # Ansible's JSON writes the tag `!unsafe` as this key, so read it like the tag.
         return Verbatim(unsafe)
     has_variables = any(key.startswith(("etcd_", "ansible_")) for key in read)
     return Uncut(read) if has_variables and not _may_be_cut(node) else read
+
+
+def _repeats(
+    node: yaml.MappingNode, children: Mapping[str, yaml.Node]
+) -> Iterator[tuple[str, Unreadable]]:
+    """Yield each key of a mapping that has more than one value, with its error."""
+    seen, merge = set(), None
+    for key, _ in node.value:
+        if key.tag == _MERGE:
+            merge = key
+        elif key.value in seen:
+            problem = f"duplicate key {key.value[:80]!r}"
+            yield key.value, Unreadable(_line(key), problem, "keep only one of them")
+        else:
+            seen.add(key.value)
+    if not merge:
+        return
+    theirs = {key.value: child for key, child in _merged_by_pyyaml(node)}
+    for name, child in children.items():
+        other = theirs.get(name)
+        if not other or (other.tag, other.value) != (child.tag, child.value):
+            problem = (
+                f"<< is repeated or merges a mapping twice, so the value of {name[:80]!r} depends"
+                " on the program that reads it"
+            )
+            fix = (
+                "write one `<<: [*first, *second]`, in which the first wins, or set that key"
+                " beside it"
+            )
+            yield name, Unreadable(_line(merge), problem, fix)
+
+
+def _merged_by_pyyaml(node: yaml.MappingNode) -> list[tuple[yaml.Node, yaml.Node]]:
+    """Return the pairs of a mapping as Ansible merges them with PyYAML 6.0.5. Later ones win.
+
+    That version drops all `<<` of a mapping except the last, and keeps a pair that is merged twice
+    in its weaker position. Where the result equals `entries`, earlier versions agree with it too.
+    """
+    merges = [value for key, value in node.value if key.tag == _MERGE]
+    sources = [source for last in merges[-1:] for source in reversed(_sources(last))]
+    merged = dict.fromkeys(pair for source in sources for pair in _merged_by_pyyaml(source))
+    return [*merged, *(pair for pair in node.value if pair[0].tag != _MERGE)]
+
+
+def _sources(merged: yaml.Node) -> list[Any]:
+    """Return the nodes that a `<<` merges."""
+    return merged.value if isinstance(merged, yaml.SequenceNode) else [merged]
 
 
 def _may_be_cut(node: yaml.MappingNode) -> bool:
@@ -394,8 +472,7 @@ def entries(node: yaml.MappingNode) -> dict[str, yaml.Node]:
     own: dict[str, yaml.Node] = {}
     for key, value in node.value:
         if key.tag == _MERGE:
-            sources = value.value if isinstance(value, yaml.SequenceNode) else [value]
-            for source in sources:
+            for source in _sources(value):
                 if not isinstance(source, yaml.MappingNode):
                     fix = "use the alias of a mapping, such as `<<: *defaults`"
                     raise Unreadable(_line(source), "<< can only merge a mapping", fix)

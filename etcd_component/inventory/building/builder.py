@@ -16,6 +16,7 @@ from etcd_component.inventory.building import (
     default_version,
     defrag,
     local_targets,
+    login_variables,
     options,
     promoted,
     recorded_choices,
@@ -335,7 +336,9 @@ def _build_instance(
         for name, located in host.group_vars.items()
         if level_of(name) is not Level.INSTANCE
     }
-    vars_ = {**shared, **host.vars}
+    written, errors = {**shared, **host.vars}, len(diagnostics.errors)
+    vars_ = login_variables.drop_unreadable(written, context.login_settings, diagnostics)
+    has_login = len(diagnostics.errors) == errors
     for name, located in vars_.items():
         if reason := parameters.why_ignored(name, located.value):
             diagnostics.warn(
@@ -347,7 +350,7 @@ def _build_instance(
         diagnostics.warn(
             "etcd_init is ignored: an instance bootstraps or joins depending on the other members"
         )
-    login_is_valid = all(row.field in values for row in LOGIN if row.name in vars_)
+    login_is_valid = has_login and all(row.field in values for row in LOGIN if row.name in vars_)
     with diagnostics.at(host.location):
         node_address = _read_address(host.key, values.get("host", ""))
         login_options = context.pop_login_options(ssh_host(host.key), values)
@@ -361,6 +364,9 @@ def _build_instance(
             # Derive the default from the peer port, so that two clusters on one machine get
             # different exporter ports.
             instance = replace(instance, exporter_port=min(instance.peer_port + 1, MAX_PORT))
+        if has_login:
+            recorded = context.previous.cluster(cluster).instance(instance.name)
+            login_variables.check_port(written, instance, recorded, diagnostics)
         valid_options = login_options if login_is_valid else None
         return InstanceBuilder(host.location, instance, valid_options, vars_)
     return None

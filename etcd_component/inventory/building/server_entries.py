@@ -7,8 +7,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from etcd_component import ssh
 from etcd_component.advice.text import Text, parameter
 from etcd_component.inventory import values
+from etcd_component.inventory.building import login_variables
 from etcd_component.inventory.reading import host_ranges
 from etcd_component.inventory.reading.group_graph import WITH_PORT
 from etcd_component.inventory.reading.groups import Group
@@ -43,7 +45,9 @@ class ServerEntry:
         return self.host.lower()
 
 
-def read(hosts: Located, group: Group, diagnostics: Diagnostics) -> list[ServerEntry]:
+def read(
+    hosts: Located, group: Group, settings: ssh.LoginSettings, diagnostics: Diagnostics
+) -> list[ServerEntry]:
     """Return the valid `hosts` entries of a client of the cluster `group`; report the others."""
     others = group.others
     assert others
@@ -57,6 +61,8 @@ def read(hosts: Located, group: Group, diagnostics: Diagnostics) -> list[ServerE
     def entry(location: str, key: Any, own: Mapping[str, Any]) -> ServerEntry:
         host = network.server(key)
         vars_ = others.vars_of(str(key)) if others.has_host(str(key)) else inherited
+        vars_ = {name: each for name, each in vars_.items() if name not in own}
+        vars_ = login_variables.drop_unreadable(vars_, settings, diagnostics)
         return ServerEntry(location, host, _login_options(vars_, own, diagnostics), bool(own))
 
     for item in _items(hosts):

@@ -31,7 +31,7 @@ def add_to_clients(
     for cluster in clusters:
         deliveries = cluster.settings.deliveries
         for name, hosts in hosts_of(cluster):
-            entries = server_entries.read(hosts, cluster.group, diagnostics)
+            entries = server_entries.read(hosts, cluster.group, context.login_settings, diagnostics)
             servers = build_nodes(entries, members, context, diagnostics)
             deliveries[name] = replace(deliveries[name], servers=servers)
         cluster.settings = cluster.settings.with_deliveries(deliveries)

@@ -13,6 +13,7 @@ from typing import Any, Final
 
 from etcd_component.debug_log.errors import log_ignored
 from etcd_component.inventory.reading import host_ranges, variables
+from etcd_component.inventory.reading.logins import LatePort
 from etcd_component.inventory.reading.variables import SECTIONS, Vars, parameters_in
 from etcd_component.inventory.values import Located, kind
 from etcd_component.model.errors import ConfigurationError, Diagnostics, redact_key
@@ -41,6 +42,8 @@ class Line:
     vars: Vars
     position: int
     """The line's order in the inventory. In Ansible a host's later line overrides earlier ones."""
+    positions: Mapping[str, int]
+    """The position at which each variable is last set, since a group may list a host repeatedly."""
 
 
 @dataclass(slots=True, eq=False)
@@ -75,9 +78,11 @@ class GraphNode:
 class Graph:
     """The groups of an inventory. Call `read` for each group and then `close`, before any query."""
 
-    def __init__(self, diagnostics: Diagnostics) -> None:
-        """Begin with `all` and `ungrouped` only."""
-        self._diagnostics = diagnostics
+    def __init__(self, diagnostics: Diagnostics, *, is_file: bool = True) -> None:
+        """Begin with `all` and `ungrouped` only. Ansible reads the inventory only if `is_file`."""
+        self._diagnostics, self._is_file = diagnostics, is_file
+        self._first_ports: dict[str, str | None] = {}
+        """For each host, the port of `HOST:PORT` on its first line."""
         self._variables = variables.VariableReader(diagnostics)
         self._positions = itertools.count()
         self.nodes = {name: GraphNode(name) for name in (ALL, UNGROUPED)}
@@ -99,13 +104,17 @@ class Graph:
             self._diagnostics.error(f"{location}.{key}", "unknown key of a group", fix)
         hosts = self._read_section(f"{location}.hosts", body.get("hosts"))
         node.first = min((not hosts, location), node.first or (not hosts, location))
-        for key, line in hosts.items():
-            self._read_line(node, key, f"{location}.hosts.{key}", line)
         group_vars = self._read_mapping(f"{location}.vars", body.get("vars"))
         self.merge(node.vars, self._variables.read(f"{location}.vars.", group_vars))
-        for key, child in self._read_section(f"{location}.children", body.get("children")).items():
-            node.children.setdefault(str(key), f"{location}.children.{key}")
-            self.read(str(key), f"{location}.children.{key}", child)
+        # As in Ansible, read the sections in their written order, which orders a host's lines.
+        for section in body:
+            if section == "hosts":
+                for key, line in hosts.items():
+                    self._read_line(node, key, f"{location}.hosts.{key}", line)
+            elif section == "children":
+                for key, child in self._read_section(f"{location}.children", body[section]).items():
+                    node.children.setdefault(str(key), f"{location}.children.{key}")
+                    self.read(str(key), f"{location}.children.{key}", child)
 
     def _report_if_misindented(self, name: str, location: str, body: Any, role: str) -> bool:
         """Report a wrongly indented key, and return whether `name` is such a key.
@@ -135,18 +144,26 @@ class Graph:
         if self._report_if_misindented(str(key), location, body, "host"):
             return
         vars_ = self._variables.read(f"{location}.", self._read_mapping(location, body))
-        keys, position = [key], next(self._positions)
+        keys, position, port = [key], next(self._positions), None
         # The key of an instance must be a plain address, so ports and ranges apply only to other
         # hosts.
         if "etcd_seq" not in vars_:
             if match := WITH_PORT.fullmatch(str(key)):
-                key = match[1]
-                vars_.setdefault("ansible_port", Located(match[2], location))
-            if vars_ and not host_ranges.count(key):
+                key, port = match.groups()
+            if (vars_ or port) and not host_ranges.count(key):
                 self._diagnostics.warn(f"{location} is ignored: its range has no hosts")
             keys = host_ranges.expand(key)
         for each in keys:
-            self.add_line(node, Line(each, location, vars_, position))
+            own = {**self._read_port(str(each), port, location), **vars_}
+            self.add_line(node, Line(each, location, own, position, dict.fromkeys(own, position)))
+
+    def _read_port(self, host: str, port: str | None, location: str) -> Vars:
+        """Return the variables that the port of `HOST:PORT` sets on a line."""
+        is_late = self._is_file and host in self._first_ports
+        first = self._first_ports.setdefault(host, port)
+        if not port or (is_late and port == first):
+            return {}
+        return {"ansible_port": (LatePort if is_late else Located)(port, location)}
 
     def _read_mapping(self, location: str, body: Any) -> Mapping[Any, Any]:
         if body is None or isinstance(body, Mapping):
@@ -171,7 +188,9 @@ class Graph:
             # Keep the location of the line that has the etcd_seq, so that messages about the host
             # point there.
             first = line if "etcd_seq" in line.vars else existing
-            line = Line(first.key, first.location, vars_, first.position)
+            added = {name: line.positions.get(name, line.position) for name in line.vars}
+            positions = {**existing.positions, **added}
+            line = Line(first.key, first.location, vars_, first.position, positions)
         else:
             self.listing.setdefault(name, []).append(node)
         node.hosts[name] = line
@@ -270,6 +289,15 @@ class Graph:
         """Return the groups that a host is directly in, given the groups that list the host."""
         direct = [node for node in listing if node.name not in {ALL, UNGROUPED}]
         return direct or [self.nodes[UNGROUPED]]
+
+    def with_ancestors(self, nodes: Iterable[GraphNode]) -> set[GraphNode]:
+        """Return these groups and all groups above them."""
+        found, pending = set[GraphNode](), [*nodes]
+        while pending:
+            if (node := pending.pop()) not in found:
+                found.add(node)
+                pending += node.parents
+        return found
 
     def host_groups_under(self, top: GraphNode) -> list[GraphNode]:
         """Return the groups that list hosts, among `top` and all groups below it."""

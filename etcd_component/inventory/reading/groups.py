@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from etcd_component.inventory.reading import limits, variables
+from etcd_component.inventory.reading import limits, logins, repeated_groups, variables
 from etcd_component.inventory.reading.group_graph import ALL, UNGROUPED, Graph, GraphNode, Line
 from etcd_component.inventory.reading.other_hosts import OtherHosts
 from etcd_component.inventory.reading.variables import Vars
@@ -64,13 +64,14 @@ def read_groups(
     """
     if exceeded := limits.find_violation(tree):
         raise InvalidInventory([ConfigurationError(source or "etcd:inventory", *exceeded)])
-    graph = Graph(diagnostics)
+    graph = Graph(diagnostics, is_file=bool(source))
     for name, body in tree.items():
         graph.read(str(name), f"{source}: {name}" if source else str(name), body)
     if not (groups := _Clusters(graph, folders, diagnostics).groups()):
         problem = "no host has an etcd_seq, so there is no cluster"
         diagnostics.error(source or "etcd:inventory", problem, _how_to_begin(graph))
-    return [replace(group, others=OtherHosts(graph, folders)) for group in groups]
+    others = OtherHosts(graph, folders, diagnostics)
+    return [replace(group, others=others) for group in groups]
 
 
 def _how_to_begin(graph: Graph) -> str:
@@ -112,6 +113,12 @@ class _Clusters:
             members = dict.fromkeys(host for node in self._clusters for host in node.hosts)
             self._read_files(folders, graph.groups_above(members), members, only_etcd=False)
         graph.close()
+        for node in repeated_groups.find(graph, self._clusters):
+            del self._clusters[node]
+            for name, line in node.hosts.items():
+                if "etcd_seq" in line.vars:
+                    rest = {k: v for k, v in line.vars.items() if not k.startswith("etcd_")}
+                    node.hosts[name] = replace(line, vars=rest)
 
     def _read_files(
         self,
@@ -230,7 +237,7 @@ class _Clusters:
                 containing = graph.direct_groups([node, *others])
                 used.update(containing)
                 host = self._build_host(node, name, is_shared=len(clusters_of[name]) > 1)
-                hosts.append(replace(host, group_vars=graph.vars_of(containing)))
+                hosts.append(self._with_group_vars(host, graph.vars_of(containing)))
             own = frozenset(v.location for v in (*node.vars.values(), *node.file_vars.values()))
             groups.append(Group(node.location, tuple(hosts), self._cluster_vars(node, hosts), own))
         for node in reversed(graph.nodes.values()):
@@ -246,9 +253,14 @@ class _Clusters:
             self._folders.report(names)
         return [_without_copies(group) for group in groups]
 
+    def _with_group_vars(self, host: Host, group_vars: Vars) -> Host:
+        corrections = variables.login_corrections({**group_vars, **host.vars}, self._diagnostics)
+        own = logins.without_shadows(host.vars) | corrections
+        return replace(host, vars=own, group_vars=logins.without_shadows(group_vars))
+
     def _cluster_vars(self, node: GraphNode, hosts: Sequence[Host]) -> dict[str, Located]:
         """Return a cluster's variables, including those of other groups that hold all its hosts."""
-        inherited = self._graph.vars_of([node])
+        inherited = logins.without_shadows(self._graph.vars_of([node]))
         vars_ = dict(inherited)
         for name in sorted({name for host in hosts for name in host.group_vars}):
             level = parameters.level_of(name)
@@ -307,7 +319,7 @@ class _Clusters:
         if not variables.agree(name, first.value, second.value):
             locations = sorted([first.location, second.location])
             self._diagnostics.error(
-                f"{own.location}.{name}",
+                f"{own.location}.{logins.SHADOWS.get(name, name)}",
                 f"{locations[0]} and {locations[1]} have different values",
                 "set it once, or to the same value",
             )
@@ -322,8 +334,9 @@ class _Clusters:
             f" {_format_value(name, kept)}"
         )
         fix = "set it once, or to the same value"
-        if name.startswith("etcd_") and other.position > own.position:
-            # Ansible takes the later line, so it would deploy a different cluster than this
+        is_read = logins.SHADOWS.get(name, name) in PARAMETERS
+        if is_read and other.positions[name] > own.positions[name]:
+            # Ansible takes the later line, so it would use another cluster or login than this
             # program. That makes the conflict an error instead of a warning.
             self._diagnostics.error(dropped.location, problem, fix)
         else:
@@ -482,5 +495,6 @@ def _join_locations(nodes: Sequence[GraphNode]) -> str:
 
 def _format_value(name: str, located: Located) -> str:
     """Format a value for a message, or hide it if it may hold a secret."""
+    name = logins.SHADOWS.get(name, name)
     is_plain = name in PARAMETERS and PARAMETERS[name].level is not Level.CLUSTER
     return format_value(located.value) if is_plain else "a value of its own"

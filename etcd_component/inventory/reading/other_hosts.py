@@ -2,16 +2,18 @@
 
 from collections.abc import Collection
 
-from etcd_component.inventory.reading.group_graph import Graph, GraphNode
+from etcd_component.inventory.reading import logins, variables
+from etcd_component.inventory.reading.group_graph import Graph
 from etcd_component.inventory.reading.variables import Vars
 from etcd_component.inventory.reading.vars_folders import GROUPS, HOSTS, VarsFolders
+from etcd_component.model.errors import Diagnostics
 
 
 class OtherHosts:
     """Queries on a `Graph` after its `close`. Variable files are read only for queried hosts."""
 
-    def __init__(self, graph: Graph, folders: VarsFolders | None) -> None:
-        self._graph, self._folders = graph, folders
+    def __init__(self, graph: Graph, folders: VarsFolders | None, diagnostics: Diagnostics) -> None:
+        self._graph, self._folders, self._diagnostics = graph, folders, diagnostics
 
     @property
     def groups(self) -> Collection[str]:
@@ -35,20 +37,18 @@ class OtherHosts:
     def vars_of(self, host: str) -> Vars:
         """Return the variables of a host by Ansible's precedence. Raises InvalidInventory."""
         listing = self._graph.listing[host]
-        above, pending = set[GraphNode](), self._graph.direct_groups(listing)
-        while pending:
-            if (node := pending.pop()) not in above:
-                above.add(node)
-                pending += node.parents
+        above = self._graph.with_ancestors(self._graph.direct_groups(listing))
         groups = sorted(above, key=lambda node: node.rank)
-        lines = sorted((node.hosts[host] for node in listing), key=lambda line: line.position)
+        lines = (node.hosts[host] for node in listing)
+        on_lines = [(line.positions[k], {k: v}) for line in lines for k, v in line.vars.items()]
         layers = (
             *(node.vars for node in groups),
             *(self._file_vars(GROUPS, node.name) for node in groups),
-            *(line.vars for line in lines),
+            *(variable for _, variable in sorted(on_lines, key=lambda each: each[0])),
             self._file_vars(HOSTS, host),
         )
-        return {name: located for layer in layers for name, located in layer.items()}
+        vars_ = {name: located for layer in layers for name, located in layer.items()}
+        return logins.without_shadows(vars_) | variables.login_corrections(vars_, self._diagnostics)
 
     def _file_vars(self, folder: str, name: str) -> Vars:
         if not self._folders:

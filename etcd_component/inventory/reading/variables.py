@@ -13,6 +13,7 @@ from typing import Any, Final, get_args
 from etcd_component.debug_log.errors import expecting
 from etcd_component.inventory import stack_config
 from etcd_component.inventory.building import defrag
+from etcd_component.inventory.reading import logins, typos
 from etcd_component.inventory.schema import backup_fields, former_variables, parameters
 from etcd_component.inventory.schema.parameters import (
     ANSIBLE_ALIASES,
@@ -35,8 +36,8 @@ SECTIONS: Final = ("hosts", "vars", "children")
 GROUP_PRIORITY: Final = "ansible_group_priority"
 NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *RENAMED])
 """The names of all parameters, including Ansible's aliases and former names."""
-_READ: Final = frozenset([*NAMES, *SECTIONS, GROUP_PRIORITY])
 _PROTECTING_DATA = frozenset({"etcd_safeguard", "etcd_rm_data"})
+"""The parameters for which any resemblance counts as a typo, whatever the value."""
 _SETTINGS: Final = frozenset(key for key in stack_config.KEYS if not key.islower())
 _IN_KEY: Final = re.compile(r"[^A-Za-z0-9_]*([a-z0-9_]+)(?:[^A-Za-z0-9_.-].*)?", re.DOTALL)
 """A name with pasted quotes or invisible characters, or with its value: `ansible_user=admin`."""
@@ -64,8 +65,8 @@ _BELONGS_TO: Final[Mapping[str, Callable[[str, Any], bool]]] = {
 class VariableReader:
     """Reads the variables of one load.
 
-    Misspelt names are errors. Without `is_strict` they are warnings, except that a misspelt
-    protection of the data refuses an update. Former names are always errors.
+    Misspelt names are errors. Without `is_strict` only a recognised typo refuses an update, and
+    other unknown names are warnings. Former names are always errors.
     """
 
     def __init__(self, diagnostics: Diagnostics, *, is_strict: bool = True) -> None:
@@ -75,6 +76,7 @@ class VariableReader:
         # `ansible_password:secret` can hold a secret.
         self._check_name = functools.cache(parameters.check_name)
         self._suggestion_for = functools.cache(parameters.suggestion_for)
+        self._near = functools.cache(typos.near)
 
     def read(self, prefix: str, body: Mapping[Any, Any]) -> dict[str, Located]:
         """Return this program's variables. Locations begin with `prefix`."""
@@ -86,13 +88,8 @@ class VariableReader:
             name = ANSIBLE_ALIASES.get(str(key), str(key))
             if name in RETIRED:
                 diagnostics.warn(f"{name} is ignored: {RETIRED[name]}")
-            elif name in vars_ and not agree(name, vars_[name].value, value):
-                # The variable is set under both of its names, to different values, so report the
-                # conflict.
-                problem = f"{vars_[name].location} has another value"
-                diagnostics.error(location, problem, "keep only one of them")
             elif name in PARAMETERS or name in IGNORED or name == GROUP_PRIORITY:
-                vars_[name] = Located(value, location)
+                self._add(vars_, str(key), Located(value, location))
             elif not isinstance(body, Uncut) and _is_cut_off_value(
                 name, value, before, body.get(before)
             ):
@@ -101,10 +98,13 @@ class VariableReader:
                     f" a value; if that has cut it short, write `{before}: VALUE` in quotes."
                     " Otherwise move or delete that key"
                 )
+            elif meant := self._meant_by_typo(name, value):
+                diagnostics.refuse_update(location, "unknown parameter", f"did you mean {meant}?")
             elif self._is_of_another_role(name, body):
                 of_others.append(location.removeprefix(prefix))
+                _check_inside(name, Located(value, location), diagnostics)
             elif invalid := self._check_name(name):
-                self._report_misspelt(name, location, invalid)
+                self._report_misspelt(name, Located(value, location), invalid)
             else:
                 _check_inside(name, Located(value, location), diagnostics)
                 if reason := _why_ignored(name, value, body):
@@ -114,13 +114,39 @@ class VariableReader:
         _report_other_roles(prefix, of_others, diagnostics)
         return vars_
 
-    def _report_misspelt(self, name: str, location: str, invalid: InvalidValue) -> None:
+    def _add(self, vars_: dict[str, Located], key: str, located: Located) -> None:
+        """Add a variable, and report a conflict with the value under its other name."""
+        name, shadow = ANSIBLE_ALIASES.get(key, key), logins.shadow_of(key)
+        first = vars_.get(name, located)
+        preferred, other = (located, first) if shadow else (first, located)
+        if agree(name, first.value, located.value) or logins.may_differ(
+            name, preferred.value, other.value
+        ):
+            vars_[name] = preferred
+            if shadow:
+                vars_[shadow] = located
+        else:
+            self._diagnostics.errors.append(_two_names_error(first, located))
+
+    def _meant_by_typo(self, name: str, value: Any) -> str | None:
+        """Return the parameter that a name stands for, if that is sure enough to refuse an update.
+
+        Return None for a name that is an error anyway.
+        """
+        if self._check_name(name):
+            if self._is_strict or name in RENAMED:
+                return None
+            if (suggestion := self._suggestion_for(name)) in _PROTECTING_DATA:
+                return suggestion
+        return next((each for each in self._near(name) if typos.may_be_for(each, value)), None)
+
+    def _report_misspelt(self, name: str, located: Located, invalid: InvalidValue) -> None:
+        location = located.location
         if self._is_strict or name in RENAMED:
             self._diagnostics.errors.append(invalid.at(location))
-        elif self._suggestion_for(name) in _PROTECTING_DATA:
-            self._diagnostics.refuse_update(location, invalid.problem, invalid.fix)
         else:
             self._diagnostics.warn(f"{location} is ignored: {invalid.problem}; {invalid.fix}")
+            _check_inside(name, located, self._diagnostics)
 
     def _is_of_another_role(self, name: str, body: Mapping[Any, Any]) -> bool:
         """Return whether a variable belongs to another Ansible role.
@@ -133,6 +159,36 @@ class VariableReader:
         return bool(
             not self._is_strict and self._check_name(name) and not self._suggestion_for(name)
         )
+
+
+def _two_names_error(first: Located, second: Located) -> ConfigurationError:
+    problem = f"{first.location} has another value"
+    return ConfigurationError(second.location, problem, "keep only one of them")
+
+
+def login_corrections(vars_: Vars, diagnostics: Diagnostics) -> dict[str, Located]:
+    """Return the login variables of a host that must be replaced to get Ansible's values.
+
+    `vars_` are all variables of the host. If the replacement could change a login that already
+    works, report an error instead.
+    """
+    corrections = {}
+    if isinstance(port := vars_.get("ansible_port"), logins.LatePort):
+        diagnostics.error(
+            port.location,
+            "Ansible ignores this port, because it takes one only from the first line of a host",
+            f"write the host without it, and set `ansible_port: {port.value}`",
+        )
+    for shadow, name in logins.SHADOWS.items():
+        if shadow not in vars_ or agree(name, vars_[shadow].value, vars_[name].value):
+            continue
+        if logins.may_differ(name, vars_[shadow].value, vars_[name].value):
+            corrections[name] = vars_[shadow]
+        else:
+            error = _two_names_error(vars_[shadow], vars_[name])
+            fix = "use one name in both places; Ansible prefers ansible_ssh_* wherever it is set"
+            diagnostics.error(error.location, error.problem, fix)
+    return corrections
 
 
 def _report_other_roles(prefix: str, names: Sequence[str], diagnostics: Diagnostics) -> None:
@@ -170,7 +226,7 @@ def agree(name: str, first: Any, second: Any) -> bool:
     if first is second or first == second or name in IGNORED or name in former_variables.NAMES:
         return True
     with expecting(KeyError, InvalidValue):
-        parameter = PARAMETERS[name]
+        parameter = PARAMETERS[logins.SHADOWS.get(name, name)]
         return bool(parameters.read(parameter, first) == parameters.read(parameter, second))
     return False
 
@@ -180,8 +236,7 @@ def is_foreign(keys: Sequence[str]) -> bool:
 
     `keys` begins with the variable's name.
     """
-    is_ours = (key.startswith("etcd_") or key in _READ for key in keys)
-    return bool(keys) and not any(is_ours)
+    return bool(keys) and keys[0] not in NAMES and keys[0] != GROUP_PRIORITY
 
 
 def parameters_in(value: Any) -> Iterator[str]:

@@ -16,15 +16,14 @@ from pathlib import Path
 from typing import Any, Final
 
 from etcd_component.debug_log.errors import ignoring, log_ignored
-from etcd_component.inventory.reading import variables, yaml_files
+from etcd_component.inventory.reading import typos, variables, yaml_files
 from etcd_component.inventory.reading.limits import MAX_FILES, MAX_FOLDER_BYTES
-from etcd_component.inventory.schema import former_variables, parameters
+from etcd_component.inventory.schema import former_variables
 from etcd_component.inventory.values import Located
 from etcd_component.model.errors import (
     ConfigurationError,
     Diagnostics,
     InvalidInventory,
-    InvalidValue,
 )
 from etcd_component.text.suggestions import hint
 from etcd_component.text.yaml_nodes import MAX_DEPTH, SPLIT, Budget, file_error
@@ -35,7 +34,7 @@ _EXTENSIONS: Final = ("", ".yml", ".yaml", ".json")
 _OURS: Final = re.compile(r"etcd|ectd|etdc|ansible_|^ssh[a-z]+:", re.MULTILINE)
 _FIRST_LINE: Final = re.compile(r"^( *)([^\s#%-])", re.MULTILINE)
 _NAME: Final = re.compile(r"\b(?:etcd|ansible)_\w+")
-_KEY: Final = re.compile(r"""((?:etcd|ansible)_\w{1,40})["']? ?[:=]""")
+_KEY: Final = re.compile(r"""((?:etcd|ansible)_\w{1,40})["']?[ \t]{0,80}[:=]""")
 
 
 class VarsFolders:
@@ -188,14 +187,7 @@ class VarsFolders:
             # The invalid file names no parameter or login variable, so it is for other programs.
             unread.append(f"{invalid.errors[0]}. The file is not read")
             return {}
-        vars_ = self._variables.read(f"{path}: ", body)
-        for name in [name for name in vars_ if name in variables.NAMES and "ansible_" in name]:
-            try:
-                parameters.read(parameters.PARAMETERS[name], vars_[name].value)
-            except InvalidValue as invalid:
-                # Only warn, because the stack's settings or ~/.ssh/config may provide the login.
-                unread.append(f"{vars_.pop(name).location} is ignored: {invalid.problem}")
-        return vars_
+        return self._variables.read(f"{path}: ", body)
 
     def _parse(self, path: Path, content: str) -> dict[str, Any]:
         if "\ufffd" in content or "\0" in content:
@@ -264,15 +256,16 @@ def _stems(name: str) -> list[str]:
 def _may_matter(content: str) -> bool:
     """Return whether a file mentions this program's variables, or sets another tool's.
 
-    The variables of other deployment tools that count are those in `former_variables`.
+    The variables of other deployment tools that count are those in `former_variables`. A name
+    that is one typo away from a parameter counts too.
     """
     if _OURS.search(content.lower()):
         return True
     if not (first := _FIRST_LINE.search(content)):
         return False
     start = r"[{,]\s*" if first[2] == "{" else f"^{first[1]}"
-    keys = re.findall(rf"""{start}["']?(\w+)["']? *:""", content, re.MULTILINE)
-    return not former_variables.NAMES.isdisjoint(keys)
+    keys = re.findall(rf"""{start}["']?([\w-]+)["']? *:""", content, re.MULTILINE)
+    return not former_variables.NAMES.isdisjoint(keys) or any(map(typos.near, {*keys}))
 
 
 def _names_in(path: str) -> list[str]:

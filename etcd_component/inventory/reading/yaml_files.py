@@ -1,16 +1,20 @@
 """Strict reading of YAML files: duplicate keys and ambiguous content are errors."""
 
+import json
 import re
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 from etcd_component.advice.text import Text
+from etcd_component.debug_log.errors import expecting
 from etcd_component.inventory.reading.limits import MAX_BYTES
 from etcd_component.inventory.values import kind
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.shared.values import pasted_text
 from etcd_component.text import input_text, yaml_nodes
 from etcd_component.text.yaml_nodes import SPLIT, Budget, file_error
+
+_SURROGATE_PAIR: Final = r"\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2}"
 
 
 def read_text(path: Path, errors: str = "strict") -> str:
@@ -51,8 +55,8 @@ def parse_mapping(
     """Parse the text of a YAML file as a mapping; an empty file is an empty mapping.
 
     `example` tells the user what to write if the file has another kind of value. Parts for which
-    `is_foreign` is true may have duplicate keys, of which the last wins, and count only against the
-    limit of expanded values. Keys are text. See `yaml_nodes` for values; those with a tag of
+    `is_foreign` is true may have any form, and count only against the limits of nesting and of
+    expanded values. Keys are text. See `yaml_nodes` for values; those with a tag of
     another program (`!vault`) become Foreign. Raises InvalidInventory if the text is not a YAML
     mapping, and for duplicate keys.
     """
@@ -61,8 +65,8 @@ def parse_mapping(
         raise file_error(path, f"it is encrypted with {program}", fix)
     repeated: yaml_nodes.Duplicates = []
     try:
-        node = yaml_nodes.compose(content, budget, is_foreign)
-        value = None if node is None else yaml_nodes.value_of(node, repeated)
+        node = yaml_nodes.compose(_without_surrogates(content), budget, is_foreign)
+        value = None if node is None else yaml_nodes.value_of(node, repeated, is_foreign)
     except yaml_nodes.Unreadable as error:
         damage = isinstance(error, yaml_nodes.BadSyntax) and _damage_error(path, content)
         raise damage or file_error(path, error.problem, error.fix, error.line) from None
@@ -74,16 +78,26 @@ def parse_mapping(
     has_odd_key = any(map(pasted_text.ODD_SPACE.match, value or ()))
     if has_odd_key and (damage := _damage_error(path, content)):
         raise damage
-    duplicates = [
-        ConfigurationError(
-            f"{path}, line {line}", f"duplicate key {keys[-1][:80]!r}", "keep only one of them"
+    if repeated:
+        raise InvalidInventory(
+            ConfigurationError(f"{path}, line {each.line}", each.problem, each.fix)
+            for each in repeated
         )
-        for keys, line in repeated
-        if not is_foreign(keys)
-    ]
-    if duplicates:
-        raise InvalidInventory(duplicates)
     return value or {}
+
+
+def _without_surrogates(content: str) -> str:
+    """Unescape the surrogate pairs of a JSON text. Ansible reads them, but libyaml does not."""
+    if re.search(_SURROGATE_PAIR, content, re.IGNORECASE):
+        with expecting(ValueError, RecursionError):
+            json.loads(content)
+            return re.sub(
+                rf"(\\\\)|{_SURROGATE_PAIR}",
+                lambda escape: escape[1] or json.loads(f'"{escape[0]}"'),
+                content,
+                flags=re.IGNORECASE,
+            )
+    return content
 
 
 def _damage_error(path: Path, content: str) -> InvalidInventory | None:

@@ -186,6 +186,13 @@ def suggestion_for(name: str) -> str | None:
     return known or closest(name, PARAMETERS, typos_only=typos_only)
 
 
+def is_known(name: str) -> bool:
+    """Return whether a name is spelt correctly, as a parameter or as a variable of Ansible."""
+    return any(
+        name in each for each in (PARAMETERS, ANSIBLE_ALIASES, IGNORED, RETIRED, _LOOKALIKES)
+    )
+
+
 def check_name(name: str) -> InvalidValue | None:
     """Return an error for an unknown `etcd_*` variable, or for a misspelt parameter.
 
@@ -193,8 +200,7 @@ def check_name(name: str) -> InvalidValue | None:
     """
     if name in RENAMED:
         return InvalidValue("this parameter was renamed", f"write {RENAMED[name]}")
-    is_known = name in PARAMETERS or name in ANSIBLE_ALIASES or name in IGNORED or name in RETIRED
-    if is_known or name in _LOOKALIKES:
+    if is_known(name):
         return None
     if not name.strip().lower().startswith(_BEGINNINGS):
         return None

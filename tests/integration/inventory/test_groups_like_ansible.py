@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+import ansible as ansible_package
 import pytest
 import yaml
 
@@ -286,6 +287,58 @@ def test_folders_of_variables_are_read_as_by_ansible(
     assert diagnostics.errors == []
     assert len({value for vars_ in theirs.values() for value in vars_.values()}) > 50
     assert ours == theirs
+
+
+LOGIN_NAMES = {
+    "host": ("ansible_host", "ansible_ssh_host"),
+    "port": ("ansible_port", "ansible_ssh_port"),
+    "user": ("ansible_user", "ansible_ssh_user"),
+}
+
+
+def inventory_with_logins(seed: int) -> str:
+    """One member whose login is spread over groups, lines and merged mappings."""
+    draw = random.Random(seed)
+
+    def some() -> str:
+        names = [draw.choice(pair) for pair in LOGIN_NAMES.values() if draw.random() < 0.2]
+        values = {"host": "n{}.test", "port": "220{}", "user": "u{}"}
+        return "".join(f"{n}: {values[n[-4:]].format(draw.randint(1, 3))}, " for n in names)
+
+    def line() -> str:
+        return f"{{'h.test{draw.choice(['', '', '', ':2209'])}': {{{some()}}}}}"
+
+    merges = draw.choice(["", "<<: *a", "<<: *a, <<: *b", "<<: [*a, *b]", "<<: [*b, *a]"])
+    member = f"hosts: {{h.test: {{etcd_seq: 1, {some()}}}}}"
+    sections = [
+        f"hosts: {line()}",
+        f"children: {{etcd: {{{member}, vars: {{{some()}{merges}}}}}, web: {{hosts: {line()}}}}}",
+        f"vars: {{{some()}}}",
+    ]
+    draw.shuffle(sections)
+    anchors = (
+        f"a: {{hosts: a, vars: &a {{{some()}}}}}\nb: {{hosts: b, vars: &b {{{some()}<<: *a}}}}"
+    )
+    return f"{anchors}\nall: {{{', '.join(sections)}}}\n"
+
+
+def test_a_login_is_that_of_ansible_or_is_refused(tmp_path: Path) -> None:
+    # The variables of Ansible's SSH plugin, of which the last that is set wins.
+    plugin = Path(ansible_package.__file__).parent / "plugins" / "connection" / "ssh.py"
+    declared = re.findall(r"- name: (ansible_\w+)", plugin.read_text())
+    assert all(declared.index(a) < declared.index(b) for a, b in LOGIN_NAMES.values())
+    texts = [*map(inventory_with_logins, range(150))]
+    logins = []
+    for number, hosts in enumerate(by_ansible(tmp_path, texts)):
+        with contextlib.suppress(InvalidInventory):
+            login = load(tmp_path / f"{number}.yml").clusters[0].instances[0].node.login
+            vars_ = {"ansible_host": "h.test", "ansible_port": 22, "ansible_user": "root"}
+            vars_ |= hosts["h.test"]
+            for field, (name, preferred) in LOGIN_NAMES.items():
+                assert getattr(login, field) == vars_.get(preferred, vars_[name]), texts[number]
+            logins.append((login.host, login.port, login.user))
+    assert len(logins) > 50
+    assert len({*logins}) > 20
 
 
 def test_the_advice_for_an_ini_inventory_works(tmp_path: Path) -> None:

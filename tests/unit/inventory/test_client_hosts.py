@@ -98,7 +98,8 @@ def test_folders_of_variables_apply(tmp_path):
     }.items():
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(yaml.safe_dump(body))
-    loaded = inventory.load({"inventoryFile": str(tmp_path / "hosts.yml")}.get, {}, offline=True)
+    settings = {"inventoryFile": str(tmp_path / "hosts.yml"), "sshPort": "22"}
+    loaded = inventory.load(settings.get, {}, offline=True)
     assert [each.login.user for each in loaded.servers] == ["dba", "own"]
     assert any("ansible_port is ignored" in each for each in loaded.warnings)
 

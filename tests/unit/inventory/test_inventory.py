@@ -772,7 +772,7 @@ def test_variables_of_a_host_must_not_contradict_each_other(errors: Errors) -> N
     assert error.location == "etcd.hosts.10.10.10.10.ansible_port"
     assert "a.hosts.10.10.10.10.ansible_port and b.hosts.10.10.10.10.ansible_port" in error.problem
     tree["etcd"]["hosts"]["10.10.10.10"]["ansible_port"] = 24
-    assert errors(tree) == ()
+    assert errors({"a": tree["a"], "b": tree["b"], "etcd": tree["etcd"]}) == ()
 
 
 def test_all_configuration_errors_are_reported_together(read: Read) -> None:

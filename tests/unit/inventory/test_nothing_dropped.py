@@ -63,7 +63,7 @@ def test_what_would_change_the_cluster_is_refused(loaded, text, message):
         (HOST + "      ansible_connection: local", "always reached over SSH"),
         (HOST + "      etcd_init: existing", "etcd_init is ignored"),
         (HOST + "g: {hosts: a, vars: {etcd_init: existing}}", "etcd_init is ignored"),
-        (HOST + "      ansible_port: 1\ng: {hosts: {a: {ansible_port: 2}}}", "it is 2, but"),
+        ("g: {hosts: {a: {ansible_port: 2}}}\n" + HOST + "      ansible_port: 1", "it is 2, but"),
         ("g: {hosts: {a: {etcd_port: 2}}}\n" + HOST + "      etcd_port: 1", "it is 2, but"),
     ],
 )

@@ -9,6 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from etcd_component.inventory.building.monitor import FIELDS
+from etcd_component.inventory.reading.logins import needs_ansible
 from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS, read
 from etcd_component.inventory.stack_config import KEYS, BuildContext
@@ -88,7 +89,8 @@ def test_no_refused_value_causes_a_traceback(context: BuildContext, value: Any) 
     for shape in (value, [value], {"amd64": value}):
         refused = [name for name in PARAMETERS if not is_accepted(name, shape)]
         others = {name: shape for name in refused if name != "etcd_seq"}
-        assert len(load(others, context)) >= len(others)
+        # The context has a private key, which replaces a key file that needs Ansible.
+        assert len(load(others, context)) >= len(others) - needs_ansible(shape)
         load({"etcd_seq": shape}, context)
 
 

@@ -121,7 +121,8 @@ def test_a_setting_that_was_set_with_an_equals_sign_is_reported_without_its_valu
         (VARS + "etcd_users: {password:hunter2}", "etcd_users.password"),
         (VARS + "etcd_options: {etcd_root_password:hunter2}", "etcd_options.etcd_root_password"),
         (VARS + "etcd_users: {app: {roles: [root, password:hunter2]}}", "app.roles"),
-        (HOST + "  vars: {etcd_root_password:hunter2, etcd_root_password:hunter2}", "line 5"),
+        (HOST + "  vars: {etcd_root_password:hunter2, etcd_root_password:hunter2}", "vars."),
+        (VARS + "etcd_users: {a: {password:hunter2, password:hunter2}}", "line 6"),
         # Text instead of a mapping, and lines that continue the value above them.
         (VARS + "etcd_root_password:hunter2", "etcd.vars"),
         (VARS + "etcd_users:\n      app:\n        password:hunter2", "etcd_users.app"),

@@ -71,10 +71,9 @@ def test_numbers_and_logins_can_be_in_host_vars(loaded, text):
         ({"group_vars/etcd.yml": "\n" + VAULT}, "encrypted with ansible-vault. An etcd_safeguard"),
         ({"group_vars/etcd.yml": "\0GITCRYPT\0\x01"}, "encrypted with git-crypt"),
         (
-            {"group_vars/all.yml": "a: ansible_os_family\nb: !!binary YQ=="},
+            {"group_vars/all.yml": "a: ansible_os_family\nb: ["},
             "The file is not read",
         ),
-        ({"group_vars/all.yml": "ansible_port: ''"}, "ansible_port is ignored"),
         ({"group_vars/all.yml": "ansible_sudo: false"}, "set ansible_become"),
         (
             {"group_vars/all/a": GUARD, "group_vars/all/b": "etcd_safeguard: no"},
@@ -86,8 +85,7 @@ def test_numbers_and_logins_can_be_in_host_vars(loaded, text):
         ({FILE: ONE + "al: {vars: {ansible_user: a}}"}, "the group al has no hosts"),
         ({"group_vars/web.yml": GUARD}, "etcd_safeguard applies to no instance"),
         ({"host_vars/w.yml": "etcd_seq: 2"}, "etcd_seq applies to no instance"),
-        ({"group_vars/etcd.yml": "etcd_defarg: true"}, "did you mean etcd_defrag?"),
-        ({"group_vars/all.yml": "ansible_user: '{{ a }}'"}, "ansible_user is ignored: only Ans"),
+        ({"group_vars/etcd.yml": "etcd_defarg: [a]"}, "did you mean etcd_defrag?"),
         ({"host_vars/10.10.10.10": "ansible_ssh_args: -J a"}, "ansible_ssh_args is ignored"),
         ({"host_vars/10.10.10.10": "etcd_seq: 2"}, "etcd_seq has no effect: as in Ansible"),
     ],
@@ -259,7 +257,7 @@ def test_a_playbooks_variable_that_resembles_a_parameter_is_no_typo(loaded):
 
 @pytest.mark.parametrize("path", ["group_vars/etcd.yml", "host_vars/10.10.10.10"])
 def test_variables_of_another_role_share_a_warning_that_hides_no_typo(loaded, path):
-    text = "etcd_greeting: a\netcd_ionice: b\netcd_verison: 3.6.14\netcd_tarball_owner: c"
+    text = "etcd_greeting: a\netcd_ionice: b\netcd_ver: 3.6.14\netcd_tarball_owner: c"
     others, typo = loaded({path: text})[1]
     assert others == (
         f"{path}: etcd_greeting, etcd_ionice and etcd_tarball_owner are ignored: they count as"

@@ -133,7 +133,7 @@ def test_json_byte_order_marks_and_windows_line_ends_are_read(
         ("a: &a {x: 1}\nc:\n  c: &c {<<: *a, x: 2}\nb: {<<: *c, x: 3}\n", {"x": 3}),
         ("a: &a {x: 1}\nc: {c: [&c {<<: *a, x: 2}]}\nb: {<<: *c}\n", {"x": 2}),
         ("a: &a {x: 1, y: 1}\nc: &c {x: 2}\nb: {<<: [*c, *a]}\n", {"x": 2, "y": 1}),
-        ("a: &a {x: 1}\nc: &c {x: 2, y: 2}\nb: {<<: *a, <<: *c}\n", {"x": 1, "y": 2}),
+        ("a: &a {x: 1}\nc: &c {x: 2, y: 2}\nb: {<<: *a, <<: *c, x: 1}\n", {"x": 1, "y": 2}),
     ],
 )
 def test_a_merged_mapping_can_be_overridden(
@@ -151,7 +151,7 @@ MAPPINGS = st.dictionaries(NAMES, st.integers(0, 9), max_size=3)
 def test_own_keys_win_a_merge_and_then_those_of_the_earliest_source(
     tmp_path: Path, mappings: list[tuple[dict[str, int], list[int]]]
 ) -> None:
-    """That is YAML's rule. PyYAML 6.0.5 breaks it if one source has merged another."""
+    """That is YAML's rule. Where PyYAML 6.0.5 breaks it, the file is refused."""
     lines, expected = [], {}
     for number, (own, sources) in enumerate(mappings):
         merged = [f"m{source % number}" for source in sources if number]
@@ -161,7 +161,11 @@ def test_own_keys_win_a_merge_and_then_those_of_the_earliest_source(
         lines.append(f"m{number}: &m{number} {{{', '.join(pairs)}}}\n")
     file = tmp_path / "inventory.yml"
     file.write_text("".join(lines))
-    assert inventory.read_file(file) == expected
+    if (yaml.safe_load(file.read_text()) or {}) == expected:
+        assert inventory.read_file(file) == expected
+    else:
+        with pytest.raises(InvalidInventory, match="merges a mapping twice"):
+            inventory.read_file(file)
 
 
 # --- errors
@@ -273,7 +277,7 @@ def test_an_invalid_file_is_refused_with_line_and_fix(
 @pytest.mark.parametrize(
     ("content", "fix", "corrected"),
     [
-        ('{"a": "\\ud83d\\ude00"}', "write the character itself", '{"a": "\U0001f600"}'),
+        ('a: "\\ud83d\\ude00"', "write the character itself", 'a: "\U0001f600"'),
         ("a: {b:, c:}", "write a space after the colon", "a: {b: , c: }"),
         ("a: {b: c\n\t}", "write spaces instead of tabs", "a: {b: c\n }"),
     ],
