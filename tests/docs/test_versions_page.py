@@ -32,8 +32,8 @@ def test_the_table_has_the_faults_of_alarms_handshakes_and_peer_streams():
     assert {word: rows[text] for word in expected for text in rows if word in text} == expected
 
 
-def test_the_default_release_has_only_the_last_two_faults():
-    assert [fault for fault in FAULTS if fault(releases.default())] == [*FAULTS][-2:]
+def test_the_default_release_has_none_of_the_faults():
+    assert [fault for fault in FAULTS if fault(releases.default())] == []
 
 
 def test_each_fault_of_the_records_is_in_the_table():
