@@ -74,7 +74,7 @@ def test_services_end_with_their_declaration(nodes, project):
     kept = "/etc/systemd/system/etcd_backup.* /etc/etcd/etcd/backup.json"
     shell(nodes, FIRST, f"tar -cPf /root/timer.tar {kept}")
 
-    stack.write(inventory(nodes, 3))
+    stack.write(inventory(nodes, 3, etcd_pigsty_paths=False))
     stack.save_plan()
     assert "etcd-3: removed the service backup" in stack.up().text
     assert shell(nodes, FIRST + 2, _LEFT) == ""

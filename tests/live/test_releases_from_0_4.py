@@ -78,7 +78,9 @@ def test_first_update_deletes_with_the_command_lines_and_hooks_of_the_release(
     stack = project.stack(inventory(nodes, 2, etcd_pigsty_paths=True, **SETTINGS))
     with_release(stack, "0.5").up()
 
-    write_hosts(stack, nodes, {1: {}}, etcd_clients={"pg-main": CLIENTS["pg-main"]})
+    write_hosts(
+        stack, nodes, {1: {}}, etcd_pigsty_paths=False, etcd_clients={"pg-main": CLIENTS["pg-main"]}
+    )
     stack.up()
 
     connect(stack).assert_one_healthy_cluster("etcd-1")
