@@ -6,7 +6,6 @@ import pytest
 
 from etcd_component import InvalidInventory, ssh
 from etcd_component.advice.text import render_for_arguments
-from etcd_component.model import releases
 from etcd_component.observe.connections import refused_logins
 from etcd_component.observe.nodes import machines
 from etcd_component.plan.checks import CheckStage, run_stages
@@ -109,4 +108,4 @@ def test_a_cluster_with_an_affected_user_hears_of_the_bug_once(advice):
     clients = {"app": {"kind": "generic", "prefix": "/app/"}}
     (warning,) = advice(etcd_version="3.6.16", etcd_clients=clients)
     assert warning == Code("release-has-bugs")
-    assert f'etcd_version: "{releases.default()}"' in str(warning)
+    assert 'etcd_version: "3.6.18"' in str(warning)
