@@ -71,15 +71,6 @@ class Node:
         """
         return replace(self, login=replace(self.login, transport=transport))
 
-    def with_new_login(self, login: Login) -> "Node":
-        """Return a copy of a recorded server with another login, outside an update.
-
-        A login with sudo keeps the obstacle. Only an update lifts that, because it first asks
-        whether sudo would record the secrets.
-        """
-        kept = self.login.obstacle if login.sudo else ()
-        return replace(self, login=replace(login, obstacle=login.obstacle or kept))
-
     def with_obstacle(self, problem: str, fix: str) -> "Node":
         """Return a copy whose login refuses to connect, and reports `problem` and `fix`."""
         return replace(self, login=replace(self.login, obstacle=(problem, fix)))

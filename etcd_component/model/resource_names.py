@@ -166,11 +166,6 @@ def servers(cluster: str) -> str:
     return f"{cluster}-servers"
 
 
-def recording_servers(cluster: str) -> str:
-    """Return the name of the component that records the servers whose sudo logs their secrets."""
-    return f"{cluster}-recording-servers"
-
-
 def safeguard(cluster: str) -> str:
     """Return the name of the resource that `etcd_safeguard` protects."""
     return f"{cluster}-safeguard"

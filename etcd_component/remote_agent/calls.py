@@ -5,6 +5,8 @@ run etcd's clients, such as database servers.
 
 A call returns only if the program has run to its end, and raises `CallError` otherwise. Exit status
 0 is no proof of that: a forced command or a login shell may end with it too.
+
+Every input counts as a secret, and passes `sudo_probe.guard`, unless it is a `PublicInput`.
 """
 
 import contextlib
@@ -14,7 +16,6 @@ from dataclasses import dataclass, field
 from typing import Any, BinaryIO, TypeVar
 
 from etcd_component.advice import node_output
-from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import join
 from etcd_component.debug_log import children
 from etcd_component.debug_log.errors import log_ignored
@@ -28,11 +29,11 @@ from etcd_component.shared.protocol.delivery import NOT_ROOT_STATUS
 from etcd_component.shared.values.json_object import json_object
 from etcd_component.ssh import client
 from etcd_component.ssh.client import SshClient
-from etcd_component.ssh.diagnosis.command_failures import failure_reason
+from etcd_component.ssh.diagnosis.command_failures import failure_reason, not_run_failure
 from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.diagnosis.failures import Kind, failure, kind_of
 from etcd_component.ssh.errors import InspectionError, StalledError
-from etcd_component.ssh.exchange import ProgramOffer
+from etcd_component.ssh.exchange import Input, ProgramOffer
 from etcd_component.ssh.settings import route
 from etcd_component.ssh.sudo import sudoers
 from etcd_component.ssh.workstation import local_failures
@@ -41,6 +42,12 @@ from etcd_component.text.words import join_words
 _T = TypeVar("_T")
 _Ended = tuple[int, str, str]
 """Exit status, stdout and stderr."""
+
+
+class PublicInput(str):
+    """An input without secrets, which even a sudo that records its input may get."""
+
+    __slots__ = ()
 
 
 class CallError(InspectionError):
@@ -134,23 +141,22 @@ class Agent:
         call = CALLS[command]
         line = children.with_name(f"etcd-node {command}", line)
         with _connecting(self):
-            ended = client.run_once(self.login, line, stdin.encode(), call.seconds)
+            ended = _run(self.node, line, stdin.encode(), call.seconds, is_secret=_is_secret(stdin))
         return _parse_answer(self, call, ended)
 
 
 def run_guest(
-    login: Login, requests: str = "[]", seconds: float = GUEST.seconds, *, lists_sudo: bool = False
+    login: Login, requests: str = "", seconds: float = GUEST.seconds, *, may_wait: bool = True
 ) -> CallAnswer:
     """Run the guest on a server with these JSON requests. Raises CallError.
 
-    With `lists_sudo`, the answer's output is for `sudo_probe.read`.
+    Without `may_wait`, `seconds` includes the time for sudo's listing.
     """
     server = Agent(login)
     line, program = command_line.guest(sudo=login.sudo)
-    if lists_sudo:
-        line, seconds = sudo_probe.with_listing(line, login), seconds + sudo_probe.extra_time(login)
+    sent = program + (requests or "[]").encode()
     with _connecting(server):
-        ended = client.run_once(login, line, program + requests.encode(), seconds)
+        ended = _run(login, line, sent, seconds, is_secret=_is_secret(requests), may_wait=may_wait)
     if ended[0] == NOT_ROOT_STATUS:
         raise CallError(
             server, sudoers.not_root_failure(route.effective_login(login)), NOT_ROOT_STATUS
@@ -203,16 +209,37 @@ def summary(errors: Sequence[CallError], problem: str = "", advice: str = "") ->
 
 
 def _send(agent: Agent, words: Sequence[str], seconds: float, stdin: str | BinaryIO) -> _Ended:
-    variables = []
+    variables, is_secret = [], _is_secret(stdin)
     if words[0] in READS_YAML and isinstance(stdin, str):
         variables, stdin = [YAML_VARIABLE], f"{yaml_reader.packed()}\n{stdin}"
     line, program = command_line.with_loader(words, *variables, sudo=agent.login.sudo)
     rest = io.BytesIO(stdin.encode()) if isinstance(stdin, str) else stdin
     rest.seek(0)
-    sent = ProgramOffer(program, rest)
-    if isinstance(agent.node, SshClient):
-        return client.run_command(agent.node, line, sent, seconds)
-    return client.run_once(agent.node, line, sent, seconds)
+    return _run(agent.node, line, ProgramOffer(program, rest), seconds, is_secret=is_secret)
+
+
+def _is_secret(stdin: str | BinaryIO) -> bool:
+    return bool(stdin) and not isinstance(stdin, PublicInput)
+
+
+def _run(
+    node: Login | SshClient,
+    line: str,
+    content: bytes | ProgramOffer,
+    seconds: float,
+    *,
+    is_secret: bool,
+    may_wait: bool = True,
+) -> _Ended:
+    """Run a command line. A secret input waits for sudo's listing. Raises InspectionError."""
+    sent: Input = content
+    if is_secret:
+        line, sent = sudo_probe.guard(Agent(node).login, line, content, may_wait=may_wait)
+    if isinstance(node, SshClient):
+        status, stdout, stderr = client.run_command(node, line, sent, seconds)
+    else:
+        status, stdout, stderr = client.run_once(node, line, sent, seconds)
+    return status, sudo_probe.without_listing(stdout) if is_secret else stdout, stderr
 
 
 @contextlib.contextmanager
@@ -239,7 +266,7 @@ def _parse_answer(agent: Agent, call: Call, ended: _Ended) -> CallAnswer:
     # the program's text, so quote only the first line, and only up to any `{`.
     first = stdout.strip().partition("\n")[0].partition("{")[0].strip()[:200]
     reason = (
-        failure_reason(agent.login, status, stderr, first) if status else _not_run_failure(first)
+        failure_reason(agent.login, status, stderr, first) if status else not_run_failure(first)
     )
     raise CallError(agent, reason, status, is_lost=client.WENT_AWAY in stderr)
 
@@ -256,9 +283,3 @@ def _split(stdout: str, key: str) -> tuple[dict[str, Any], str]:
                 lines[:index] + lines[index + 1 :]
             )
     return {}, stdout
-
-
-def _not_run_failure(printed: str) -> str:
-    quote = f" (it printed `{printed}`)" if printed and printed.isprintable() else ""
-    fix = "remove the key's forced command, or give the user a login shell that runs commands"
-    return failure(f"its login did not run the command{quote}", by_hand(Action.OTHER, fix))

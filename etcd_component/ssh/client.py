@@ -33,7 +33,7 @@ from etcd_component.ssh.connections import denials, sharing
 from etcd_component.ssh.diagnosis.failures import NO_AGENT, Failure, Kind, failure
 from etcd_component.ssh.errors import InspectionError, NoLoginError, StalledError
 from etcd_component.ssh.launcher_log import GREETED
-from etcd_component.ssh.sudo import sudo_password
+from etcd_component.ssh.sudo import sudo_password, sudoers
 from etcd_component.ssh.trust.host_keys import HOST_KEY_TYPES
 from etcd_component.ssh.workstation import local_failures, paths
 
@@ -207,7 +207,7 @@ def open_temporary(login: Login, parent: Path | None = None, **options: Any) -> 
 
 
 def run_once(
-    login: Login, line: str, stdin: bytes | exchange.ProgramOffer, seconds: float
+    login: Login, line: str, stdin: exchange.Input, seconds: float
 ) -> tuple[int, str, str]:
     """Prepare a temporary client, and run one command with it; see `run_command`."""
     with open_temporary(login) as client:
@@ -322,7 +322,7 @@ def start_command(
 def run_command(
     client: SshClient,
     command: str,
-    stdin: bytes | exchange.ProgramOffer,
+    stdin: exchange.Input,
     seconds: float,
     *,
     verbose: bool = False,
@@ -346,7 +346,7 @@ class SshSession:
 def run_session(
     client: SshClient,
     command: str,
-    stdin: bytes | exchange.ProgramOffer,
+    stdin: exchange.Input,
     seconds: float,
     *,
     verbose: bool = False,
@@ -383,8 +383,8 @@ def run_session(
     if sudo_password.is_usable(client.login) and has_sudo:
         seconds += sudo_password.SECONDS
     try:
-        stdout, stderr = exchange.communicate(process, stdin, seconds)
-    except OSError:  # The file with the input cannot be read, so end `ssh` before raising.
+        stdout, stderr = exchange.communicate(process, stdin, seconds, _STARTED)
+    except (OSError, InspectionError):  # The input is unreadable or withheld, so end `ssh` first.
         abort(process)
         raise
     except subprocess.TimeoutExpired as expired:
@@ -392,7 +392,9 @@ def run_session(
         stdout, stderr = expired.stdout or b"", expired.stderr or b""
         if not _OTHER_USER.search(stdout.decode(errors="replace")):
             if starts := stdout.count(_STARTED.encode()):
-                reason = _timeout_failure(client.login, seconds, has_sudo=has_sudo, starts=starts)
+                reason = _timeout_failure(
+                    client.login, expired.timeout, has_sudo=has_sudo, starts=starts
+                )
                 raise StalledError(reason) from None
             raise InspectionError(f"ssh timed out after {seconds:g} s") from None
     output, log = stdout.decode(errors="replace"), stderr.decode(errors="replace")
@@ -446,12 +448,7 @@ def _timeout_failure(login: Login, seconds: float, *, has_sudo: bool, starts: in
         )
     words = Text("check the load and the disks of {address}", address=login.host)
     if has_sudo:
-        words = Text(
-            "run `time sudo true` on {address}. If that is slow, check the machine's name"
-            " servers, its own name in /etc/hosts and any LDAP server; otherwise its load and"
-            " disks",
-            address=login.host,
-        )
+        words = sudoers.advise_on_slowness(login)
     return failure(problem, by_hand(Action.LOOK, words), Kind.SLOW)
 
 

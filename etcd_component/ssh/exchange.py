@@ -1,6 +1,7 @@
 """Sends a remote command its input and collects its output.
 
 The input may begin with a program, which the command declines if its machine already has a copy.
+It may also be held back until the command has printed what shows that it is safe to send.
 """
 
 import io
@@ -9,6 +10,7 @@ import re
 import selectors
 import subprocess
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import BinaryIO
 
@@ -33,19 +35,43 @@ class ProgramOffer:
     rest: BinaryIO
 
 
+@dataclass(frozen=True, slots=True, repr=False)
+class HeldInput:
+    """An input that is sent only after the command has printed a mark, and `check` has passed."""
+
+    content: bytes | ProgramOffer
+    mark: re.Pattern[str]
+    check: Callable[[str], object]
+    """Gets the output up to the end of the mark. Raises InspectionError to send nothing."""
+    seconds: float
+    """The time for the mark, from the login on. It does not count towards the command's timeout.
+
+    With 0, the mark must come within that timeout.
+    """
+
+
+Input = bytes | ProgramOffer | HeldInput
+
+
 def communicate(
-    process: subprocess.Popen[bytes], stdin: bytes | ProgramOffer, seconds: float
+    process: subprocess.Popen[bytes], stdin: Input, seconds: float, login_mark: str = ""
 ) -> tuple[bytes, bytes]:
     """Send the input and return stdout and stderr, like `Popen.communicate`.
 
-    The answer to an offer is removed from the output.
+    The answer to an offer is removed from the output. `login_mark` is the output that proves the
+    login. Raises what the check of a `HeldInput` does.
     """
     if isinstance(stdin, bytes):
         return process.communicate(stdin, timeout=seconds)
     with selectors.DefaultSelector() as selector:
         pipes = _Pipes(process, selector, seconds)
-        is_declined = pipes.is_declined(min(_ANSWER_SECONDS, seconds / 3))
-        pipes.send(io.BytesIO(b"\n" if is_declined else stdin.program), stdin.rest)
+        if isinstance(stdin, HeldInput):
+            stdin = pipes.release(stdin, login_mark)
+        if isinstance(stdin, bytes):
+            pipes.send(io.BytesIO(stdin))
+        else:
+            is_declined = pipes.is_declined(min(_ANSWER_SECONDS, seconds / 3))
+            pipes.send(io.BytesIO(b"\n" if is_declined else stdin.program), stdin.rest)
         return pipes.finish()
 
 
@@ -62,14 +88,35 @@ class _Pipes:
             assert pipe
             selector.register(pipe, selectors.EVENT_READ, (pipe, output))
 
+    def release(self, held: HeldInput, login_mark: str) -> bytes | ProgramOffer:
+        """Return the content once its check has passed; nothing if the output has no mark."""
+        self._read_until(re.compile(re.escape(login_mark)))
+        seconds, left = self._seconds, self._deadline - time.monotonic()
+        if held.seconds:
+            self._seconds, self._deadline = held.seconds, time.monotonic() + held.seconds
+        if (printed := self._read_until(held.mark)) is None:
+            return b""
+        held.check(printed)
+        if held.seconds:
+            self._seconds, self._deadline = seconds, time.monotonic() + left
+        return held.content
+
+    def _read_until(self, mark: re.Pattern[str]) -> str | None:
+        """Return the output up to the end of a mark; None if it ends without one."""
+        while not (found := mark.search(self._stdout.decode(errors="replace"))):
+            if not self._selector.get_map():
+                return None
+            self._wait(self._deadline)
+        return found.string[: found.end()]
+
     def is_declined(self, seconds: float) -> bool:
         """Return whether the command declines the offer within this time."""
         until = time.monotonic() + seconds
-        while self._selector.get_map() and time.monotonic() < until:
+        while not (answer := _ANSWER.search(self._stdout)):
+            if not self._selector.get_map() or time.monotonic() >= until:
+                return False
             self._wait(until)
-            if answer := _ANSWER.search(self._stdout):
-                return answer[1] == b"declined"
-        return False
+        return answer[1] == b"declined"
 
     def send(self, *sources: BinaryIO) -> None:
         """Write the sources as far as the command reads them, and close its input."""

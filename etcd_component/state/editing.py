@@ -159,7 +159,7 @@ def rewrite_servers(deployment: Mapping[str, Any], current: Callable[[Login], Lo
         if (login := current(server.login)) == server.login:
             return server
         changed.add(server.address)
-        return server.with_new_login(replace(login, other_host_keys=()))
+        return replace(server, login=replace(login, other_host_keys=()))
 
     for resource in deployment.get("resources") or []:
         outputs = resource.get("outputs") or {}

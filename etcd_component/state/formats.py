@@ -29,8 +29,6 @@ That component is created before the first step that uses OpenSSH, and deleted a
 Releases up to 0.6 would delete these steps. Releases 0.7 and 0.8, which wrote 0.7 here, would run a
 step's short script (the stub) without installing the launcher file that it needs.
 """
-RECORDING_SERVERS: Final = "addresses"
-"""The name of the output that lists the servers whose sudo has recorded the last delivery."""
 FORMER_FILES: Final = "former_files"
 """The name of the output of `Pki` that records the outdated files which clients may still have.
 

@@ -6,7 +6,7 @@ uploads stay, although they may be in another home; the next change of a claim u
 
 import ipaddress
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from etcd_component.debug_log.errors import expecting
@@ -185,7 +185,7 @@ def _with_servers(resource: _Resource, logins: Mapping[RecordedMachine, Login]) 
         return resource
 
     def switched(server: Node) -> Node:
-        return server.with_new_login(logins.get(_as_server(server), server.login))
+        return replace(server, login=logins.get(_as_server(server), server.login))
 
     before = stored_servers.decode(reveal(outputs[stored_servers.OUTPUT]))
     text = stored_servers.encode({n: each.with_each_server(switched) for n, each in before.items()})

@@ -2,9 +2,9 @@
 
 import pytest
 
-from dev.driver.secrets import secret_patterns
-from dev.nodes.inspection import FIRST, shell, traces
-from dev.nodes.login_faults import follow_sudo_advice, sudo_rules
+from dev.driver.run import Outcome
+from dev.nodes.inspection import FIRST, logins, shell, traces
+from dev.nodes.login_faults import changed, follow_sudo_advice, sudo_rules
 from etcd_component.remote_agent import sudo_probe
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.ssh import Login, client
@@ -44,9 +44,8 @@ def client_on(address):
 
 
 def refusal(outcome):
-    assert (outcome.status != 0, "would write passwords" in outcome.text) == (True, True), (
-        outcome.text
-    )
+    text = " ".join(outcome.text.split())
+    assert (outcome.status != 0, "would write passwords" in text) == (True, True), text
     return outcome.text
 
 
@@ -85,6 +84,14 @@ def test_the_life_of_a_cluster_leaves_no_secret_in_the_log(nodes, project, trans
         assert "etcd-1" in stack.status().text
         assert take_secrets() == [set(), set()]
 
+        # An update without changes logs in only for the delivery, which asks sudo in that session.
+        before = [len(logins(nodes, number)) for number in (FIRST, SERVER)]
+        stack.pulumi("up", "--yes", "--skip-preview")
+        added = [
+            len(logins(nodes, n)) - had for n, had in zip((FIRST, SERVER), before, strict=True)
+        ]
+        assert added == [0, 1]
+
         # A member that has had secrets is refused too, once an update has changes.
         shell(nodes, FIRST, "sed -i /^Defaults:admin/d /etc/sudoers")
         stack.edit(etcd_root_password_generation=2)
@@ -92,15 +99,11 @@ def test_the_life_of_a_cluster_leaves_no_secret_in_the_log(nodes, project, trans
         assert "To replace the secrets" in " ".join(refused.split())
         follow_sudo_advice(nodes, FIRST, refused)
 
-        # A server that has had secrets is noticed by its delivery. The search finds those secrets.
+        # A server that begins to record is noticed by its delivery, before that sends anything.
         shell(nodes, SERVER, "sed -i /^Defaults:admin/d /etc/sudoers")
         warned = replace_secrets(2)
-        assert f"server {nodes.address(1)}: sudo records the input of admin, so" in warned
-        key = secret_patterns([shell(nodes, SERVER, "cat /etc/etcd-client/app/client.key")])
-        assert key & logged(nodes, project, SERVER)
-
-        assert "its sudo was seen to record" in " ".join(stack.status().text.split())
-        refusal(stack.up(check=False))
+        for text in warned, stack.status().text:
+            assert "sudo records the input of admin" in " ".join(text.split())
         assert logged(nodes, project, SERVER) == set()
 
         follow_sudo_advice(nodes, SERVER, warned)
@@ -137,7 +140,7 @@ def test_added_machines_are_refused_and_a_recovery_skips_the_server(nodes, proje
         # The state lists the server now, and yet nothing sends it a secret.
         stack.action("relogin")
         assert "sudo records" in stack.status().text
-        refused = refusal(stack.up(check=False))
+        refused = stack.up().text
         assert (has_files(), logged(nodes, project, SERVER)) == (False, set())
 
         follow_sudo_advice(nodes, SERVER, refused)
@@ -163,7 +166,7 @@ def test_machines_that_only_the_update_knows_get_no_secret(nodes, project, from_
         from_outputs.preview()
         follow_sudo_advice(nodes, FIRST, refusal(from_outputs.up(check=False)))
         skipped = from_outputs.up().text
-        assert f"{nodes.address(1)}: it gets no files, because sudo records" in skipped
+        assert "sudo records the input" in skipped
         follow_sudo_advice(nodes, SERVER, skipped)
         from_outputs.up()
         assert "PRIVATE KEY" in shell(nodes, SERVER, "cat /etc/etcd-client/app/client.key")
@@ -208,3 +211,59 @@ def test_the_warning_agrees_with_the_log_and_its_fix_ends_both(lab, index, rules
     with sudo_rules(lab, FIRST + index, rules):
         follow_sudo_advice(lab, FIRST + index, warning(is_recorded))
         warning(False)
+
+
+SLOW = "sed -i '1i account optional pam_exec.so /bin/sleep 6' /etc/pam.d/sudo"
+FAST = "sed -i /pam_exec.so.*sleep/d /etc/pam.d/sudo"
+
+
+def test_no_command_sends_a_secret_to_a_sudo_that_records(nodes, project, tmp_path):
+    declared = inventory(nodes, 1, etcd_safeguard=False)
+    stack = project.stack({"sshUser": "admin"} | declared)
+    stack.up()
+    password = tmp_path / "password"
+    password.write_text("sesame-of-root")
+
+    def inspect(*options):
+        words = "inspect", "--ssh-user", "admin", *options, nodes.address(0)
+        done = stack._python("inspect", "-m", "etcd_component", *words)
+        return Outcome(done.returncode, done.stdout + done.stderr)
+
+    with sudo_rules(nodes, FIRST, f"Defaults log_input\n{RULE}"):
+        refusal(stack.attempt("defrag"))
+        assert logged(nodes, project, FIRST) == set()
+        refusal(inspect("--root-password-file", str(password)))
+        assert "sesame-of-root" not in take_log(nodes, FIRST)
+        assert "would write passwords" not in inspect().text
+        refusal(stack.attempt("destroy", "--yes"))
+        assert "etcd-1" in stack.status().text
+
+        stack.edit(etcd_root_password_generation=2)
+        with changed(nodes, FIRST, SLOW, FAST):
+            refused = refusal(stack.up(check=False))
+            assert logged(nodes, project, FIRST) == set()
+            follow_sudo_advice(nodes, FIRST, refused)
+            stack.action("defrag")
+        stack.action("destroy", "--yes")
+        assert logged(nodes, project, FIRST) == set()
+
+
+@pytest.mark.parametrize("transport", ["openssh", "builtin"])
+def test_a_step_gets_no_secret_while_sudo_does_not_list(nodes, project, transport):
+    stack = project.stack({"sshUser": "admin", "sshTransport": transport} | inventory(nodes, 1))
+    stack.up()
+    # Only the listing hangs, so a step would run.
+    hang = (
+        """printf '#!/bin/sh\\n[ "$2" != -l ] || exec sleep 60\\nexec /usr/bin/sudo "$@"\\n'"""
+        " >/usr/local/bin/sudo; chmod 755 /usr/local/bin/sudo"
+    )
+    stack.edit(etcd_root_password_generation=2)
+    with (
+        sudo_rules(nodes, FIRST, f"Defaults log_input\n{RULE}"),
+        changed(nodes, FIRST, hang, "rm /usr/local/bin/sudo"),
+    ):
+        failed = stack.up(check=False)
+        assert (failed.status != 0, logged(nodes, project, FIRST)) == (True, set())
+        assert "did not list its settings" in " ".join(failed.text.split())
+    stack.up()
+    assert stack.status().status == 0

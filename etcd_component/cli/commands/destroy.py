@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from functools import partial
 from typing import Any
 
-from etcd_component.advice.text import Text, either, render
+from etcd_component.advice.text import Text, either, join, render
 from etcd_component.cli import advised_commands, terminal
 from etcd_component.cli.commands import destroy_patroni, relogin
 from etcd_component.cli.commands.recover import recover
@@ -30,6 +30,7 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.preview import kept_copies
 from etcd_component.preview.dependent_units import warnings
 from etcd_component.preview.removals import describe_leaving, describe_replaced
+from etcd_component.remote_agent import sudo_probe
 from etcd_component.shared.adoption.found import OURS
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.operations import table
@@ -37,6 +38,7 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh import Login, launcher
 from etcd_component.ssh.diagnosis import failures
+from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.ssh.diagnosis.failures import Kind
 from etcd_component.ssh.errors import WorkstationError
 from etcd_component.ssh.settings import route
@@ -92,7 +94,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     handed_back = hand_backs.observe(previous)
     views = _read_patroni_scopes(previous, handed_back)
     failed = find_unreachable(uninstalls, partial(_relogin, stack))
-    reachable = {each.owner for each in uninstalls} - failed.keys()
+    reachable = _require_safe_sudo([each for each in uninstalls if each.owner not in failed])
     # Without a login, a destroy can stop a member only by deleting its machine.
     stoppable = {*previous.instances} if others else reachable
     destroy_patroni.refuse_in_use(stack, previous, views, stoppable)
@@ -188,6 +190,21 @@ def _require_agent(recorded: Iterable[Login]) -> None:
     if any(hop and hop.agent for hop in hops) and not os.environ.get("SSH_AUTH_SOCK"):
         missing = failures.NO_AGENT
         raise ReportedError(missing.problem + ", so no changes were made. Fix: " + missing.remedy)
+
+
+def _require_safe_sudo(uninstalls: Sequence[Uninstall]) -> set[str]:
+    """Return the owners of these uninstalls. Raises ReportedError if a sudo may get no secret."""
+    tried = sudo_password.distinct_logins(each.login for each in uninstalls)
+    answers = for_each(lambda login: sudo_probe.ask(login, sudo_probe.SHORT_SECONDS), tried)
+    objections = merge_failures(
+        MachineFailure(login.host, login.host, each.objection)
+        for login, each in zip(tried, answers, strict=True)
+        if each.objection
+    )
+    if lines := [f"  {each.place}: " + each.words + each.likewise for each in objections]:
+        problem = "a destroy sends root's password through sudo, so no changes were made:"
+        raise ReportedError(join("\n", [problem, *lines]))
+    return {each.owner for each in uninstalls}
 
 
 def _up_and_destroy(stack: str) -> str:

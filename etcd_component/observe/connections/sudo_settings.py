@@ -2,37 +2,26 @@
 
 from collections.abc import Iterable
 from dataclasses import replace
-from typing import Final
 
-from etcd_component.model import Cluster, Node
-from etcd_component.plan.build import replan
 from etcd_component.plan.machines import sudo_logs
 from etcd_component.plan.machines.sudo_logs import Recipient
 from etcd_component.plan.types import StackPlan
 from etcd_component.remote_agent import sudo_probe
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh.sudo.sudo_listing import SudoSettings, account_of
-
-_SHORT_SECONDS: Final = 9
-"""The timeout for a machine that has had secrets. It may be dead, and a recovery must not wait."""
+from etcd_component.ssh.sudo.sudo_listing import SudoSettings
 
 
 def observe_servers(stack: StackPlan) -> StackPlan:
-    """Ask the servers that have had no secret, and block the logins of those that record input.
-
-    Call this before any server is inspected, because an inspection sends the client's secrets.
-    """
+    """Ask the servers that have had no secret, so that the update can refuse them early."""
     if stack.configuration.unknown:
         return stack
     asked = [*sudo_logs.list_new_servers(stack)]
     if not stack.previous.instances:
-        # A new stack has no secrets that an inspection could send. So a preview need not wait for
-        # the servers, and `observe_nodes` answers for those that are members too.
+        # The preview of a new stack does not wait for its machines, and `observe_nodes` answers for
+        # the servers that are members too.
         of_nodes = {each.account for each in sudo_logs.list_nodes(stack)}
         asked = [] if stack.run.is_preview else [e for e in asked if e.account not in of_nodes]
-    stack = ask(stack, asked)
-    clusters = tuple(_with_blocked_servers(stack, each) for each in stack.configuration.clusters)
-    return replan(stack, replace(stack.configuration, clusters=clusters))
+    return ask(stack, asked)
 
 
 def observe_nodes(stack: StackPlan, *, has_changes: bool) -> StackPlan:
@@ -67,17 +56,5 @@ def _ask(recipient: Recipient) -> SudoSettings:
     login = recipient.node.login
     if not recipient.name:
         return sudo_probe.ask_server(login)
-    return sudo_probe.ask(login, sudo_probe.SECONDS if recipient.is_first else _SHORT_SECONDS)
-
-
-def _with_blocked_servers(stack: StackPlan, cluster: Cluster) -> Cluster:
-    def blocked(server: Node) -> Node:
-        # Leave a server whose login has failed as it is. The delivery asks it again.
-        found = stack.observed.sudo.get(account_of(server.login))
-        return sudo_probe.block_if_unsafe(server, found) if found and found.recording else server
-
-    before = cluster.settings.deliveries
-    after = {name: each.with_each_server(blocked) for name, each in before.items()}
-    if after == before:
-        return cluster
-    return replace(cluster, settings=cluster.settings.with_deliveries(after))
+    seconds = sudo_probe.SECONDS if recipient.is_first else sudo_probe.SHORT_SECONDS
+    return sudo_probe.ask(login, seconds)

@@ -8,7 +8,7 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.plan import operations
 from etcd_component.plan.machines import unreachable
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.remote_agent.calls import Agent, CallError
+from etcd_component.remote_agent.calls import Agent, CallError, PublicInput
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.space import decode_member
@@ -16,7 +16,7 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.sudo import sudoers
 from etcd_component.status.collect import nodes
 
-_NO_LOGIN = '{"name": "root"}\n'
+_NO_LOGIN = PublicInput('{"name": "root"}\n')
 """A placeholder for the etcd login in the input of `etcd-node space`, which does not log in."""
 
 

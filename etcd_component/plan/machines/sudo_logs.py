@@ -1,4 +1,4 @@
-"""The check that keeps the stack's secrets out of sudo's I/O log.
+"""The checks that refuse an update early, where `SudoSettings.objection` would stop it halfway.
 
 An update that changes a member or the monitor refuses if their sudo was seen to record secrets.
 A server that only runs a client of etcd gets no secrets then, and holds up no recovery.
@@ -62,14 +62,30 @@ def check(stack: StackPlan) -> Iterator[Message]:
 
 def refuse_before_inspection(stack: StackPlan) -> Iterator[Message]:
     """Refuse an adoption or a restore before its inspection sends secrets to such a sudo."""
-    inspected = (each for each in list_nodes(stack) if each.prints_secrets)
-    return _report(stack, inspected, lambda _: True)
+    inspected = [each for each in list_nodes(stack) if each.prints_secrets]
+    yield from _report(stack, inspected, lambda _: True)
+    yield from _refuse_unanswered(stack, inspected, only_late=True)
 
 
 def refuse_deletions(stack: StackPlan) -> Iterator[Message]:
     """Refuse the deletions whose login has such a sudo. Many of them send root's password."""
-    for each in _report(stack, list_deletions(stack), lambda _: True):
+    machines = [*list_deletions(stack)]
+    for each in (
+        *_report(stack, machines, lambda _: True),
+        *_refuse_unanswered(stack, machines, only_late=stack.run.is_preview),
+    ):
         yield replace(each, is_refusal=not deletions.only_warns(stack))
+
+
+def _refuse_unanswered(
+    stack: StackPlan, recipients: Iterable[Recipient], *, only_late: bool
+) -> Iterator[Message]:
+    """Refuse each machine whose listing has not answered; `only_late` if it answers SSH."""
+    for each in recipients:
+        settings = stack.observed.sudo.get(each.account)
+        if settings and settings.failure and (settings.is_late or not only_late):
+            text = Coded("sudo-not-listed", "{reason}", reason=settings.objection)
+            yield Message.refusal(each.title, text)
 
 
 def _report(
@@ -120,12 +136,12 @@ def list_deletions(stack: StackPlan) -> Iterator[Recipient]:
 
 
 def list_new_servers(stack: StackPlan) -> Iterator[Recipient]:
-    """Yield the servers in the clients' `hosts` that have had no secret, or were seen to record.
+    """Yield the servers in the clients' `hosts` that have had no secret.
 
     The delivery itself asks the sudo of the others, in the session that it opens anyway.
     """
     for server in stack.configuration.servers:
-        if not stack.previous.is_served(server):
+        if not stack.previous.has_sent_secrets_to(server):
             yield Recipient("", server, is_first=True)
 
 

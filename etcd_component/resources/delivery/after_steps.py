@@ -25,7 +25,7 @@ import pulumi
 from etcd_component.advice.message import DELIVERED, FAILS_WHEN_APPLIED, Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, join, render
-from etcd_component.model import Delivery, resource_names, resource_types
+from etcd_component.model import Delivery
 from etcd_component.plan.delivery.lasting_access import access_to_end
 from etcd_component.plan.delivery.reachability import endpoints_of_new_voters
 from etcd_component.plan.delivery.reachability_problems import warn_of_new_voters
@@ -44,7 +44,6 @@ from etcd_component.shared.io import crashes
 from etcd_component.shared.io.parallel import MOST_AT_ONCE
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.errors import WorkstationError
-from etcd_component.state import formats
 from etcd_component.status.collect import scopes, visit
 
 _OUTPUTS_SECONDS = 30
@@ -204,7 +203,6 @@ class Deliveries:
             interceptor.update_end().after(After.DELIVERY, partial(_wait_for, running))
         else:
             await asyncio.wrap_future(running)
-            self._record_recording_servers(procedure)
             self._fail_for(self._find_lasting_access(procedure.left), procedure)
         if not is_resolved:
             self._later.append(asyncio.ensure_future(self._catch_up(procedure, servers)))
@@ -235,18 +233,6 @@ class Deliveries:
 
         if lasting:
             interceptor.update_end().after(After.LASTING_ACCESS, explain)
-
-    def _record_recording_servers(self, procedure: Procedure) -> None:
-        """Record the servers whose sudo has logged this delivery, so that they get no more secrets.
-
-        The record of all servers is saved before the delivery, so this needs a resource of its own.
-        The next update asks these servers first, and its record of all servers replaces this one.
-        """
-        if addresses := sorted(procedure.deployer.sudo_warnings):
-            name = resource_names.recording_servers(self._context.cluster.name)
-            opts = self._context.child_options
-            record = pulumi.ComponentResource(resource_types.SERVERS, name, None, opts)
-            record.register_outputs({formats.RECORDING_SERVERS: addresses})
 
     async def _catch_up(self, first: Procedure, servers: Awaitable[_Servers]) -> None:
         """Deliver to the servers whose `hosts` resolved too late for the first delivery.

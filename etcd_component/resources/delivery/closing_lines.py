@@ -10,7 +10,7 @@ from dataclasses import replace
 from functools import cache
 
 from etcd_component.advice.clients import PATRONI
-from etcd_component.advice.codes import Coded, code_of
+from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, join
@@ -24,7 +24,6 @@ from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Procedure
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import DeliveryReport
-from etcd_component.ssh.diagnosis.equal_failures import MachineFailure, merge_failures
 from etcd_component.text.words import inflect, join_words, sentence, some_of
 
 _AGAIN = Remedy("Then run {up} again", up=UP)
@@ -105,12 +104,6 @@ def warnings(done: Procedure, *, fails: bool = False) -> Iterator[Message]:
                 code="no-successor",
                 rank=Rank.URGENT,
             )
-    for shared in merge_failures(
-        MachineFailure(f"server {address}", address, warning)
-        for address, warning in done.deployer.sudo_warnings.items()
-    ):
-        text = f"{shared.place}: " + shared.words + shared.likewise + "."
-        yield Message(text, code=code_of(shared.words))
 
 
 def describe_failure(

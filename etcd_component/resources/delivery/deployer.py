@@ -100,8 +100,6 @@ class Deployer:
         """The primaries that were not reloaded, because the reload failed on a replica."""
         self.probe_failures: dict[str, set[ProbeFailure]] = defaultdict(set)
         """The probed endpoints that a server cannot use, by its address."""
-        self.sudo_warnings: dict[str, str] = {}
-        """The warning for each server whose sudo records the visits, by its address."""
         self.has_acted = False
         """Whether a visit may have changed its server."""
 
@@ -243,8 +241,6 @@ class Deployer:
         self.reports[target.place] = report
         if not report.has_answered:
             self._silent[target.server.login] = report.error
-        if report.sudo_warning:
-            self.sudo_warnings[target.server.address] = report.sudo_warning
         for probe in report.probes:
             self.probe_failures[target.server.address].update(probe.failures)
         if report.written:

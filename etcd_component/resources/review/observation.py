@@ -25,10 +25,9 @@ from etcd_component.plan.patroni.departures import find_guarded_removal
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.preview import dependent_units
 from etcd_component.preview.changes.summary import summarize
-from etcd_component.resources.engine import run as engine_run
+from etcd_component.resources.engine import secret_inputs
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review.result import GuardedRemoval
-from etcd_component.resources.review.sudo_findings import SudoFindings
 
 _Warn = Callable[[str], None]
 
@@ -63,9 +62,7 @@ def try_connections(plan: StackPlan) -> StackPlan:
         return plan
     has_sudo = any(node.login.sudo for node in plan.configuration.nodes.values())
     plan = sudo_settings.observe_nodes(plan, has_changes=has_sudo and _has_changes(plan))
-    findings = engine_run.current().state(SudoFindings)
-    findings.settings |= plan.observed.sudo
-    findings.was_served = plan.previous.is_served
+    secret_inputs.remember(plan.observed.sudo)
     return plan
 
 

@@ -22,7 +22,14 @@ from etcd_component.remote_agent.command_line import (
     sudo_prefix,
 )
 from etcd_component.resources import sdk
-from etcd_component.resources.engine import placeholders, rerun_triggers, run, step_log, transport
+from etcd_component.resources.engine import (
+    placeholders,
+    rerun_triggers,
+    run,
+    secret_inputs,
+    step_log,
+    transport,
+)
 from etcd_component.resources.engine.registered_steps import RegisteredSteps
 from etcd_component.resources.engine.rerun_triggers import RerunTriggers, Scripts
 from etcd_component.resources.engine.transport import FormatRecord, Route, StepCommand
@@ -185,6 +192,14 @@ class Machine:
             logging = again.apply(lambda runs: self.reruns.logging(name, again=runs))
         is_unchanged = partial(self.reruns.is_unchanged, name, scripts, stdin, ignored)
         launcher = self.reruns.kept_launcher(name, is_unchanged) if keep_launcher else None
+        scripts, sent = secret_inputs.guard(
+            self.login,
+            scripts,
+            stdin,
+            will_run=lambda: pulumi.Output.all(will_run(), again).apply(any),
+            opts=opts,
+            terms=self.terms,
+        )
         command = transport.command(
             name,
             Route(self.login, kept, launcher),
@@ -192,7 +207,7 @@ class Machine:
             update=scripts.update,
             delete=scripts.delete,
             runs_in_destroy=runs_in_destroy and scripts.delete is not None,
-            stdin=stdin,
+            stdin=sent,
             triggers=None if machine is None else [machine],
             logging=logging,
             # In a replacement, run the old `delete` first, or it would undo the new `create`.

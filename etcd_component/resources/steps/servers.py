@@ -27,7 +27,6 @@ from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.messages import display
-from etcd_component.resources.review.sudo_findings import SudoFindings
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh.connections import server_logins
 
@@ -126,8 +125,7 @@ class Servers:
             if may_boot:
                 display.progress(f"waiting for the new server {server.address}")
             logins = (each.login for each in known)
-            found = server_logins.resolve_keys(server, logins, directory, stop, may_boot=may_boot)
-            return self._run.state(SudoFindings).check_server(found)
+            return server_logins.resolve_keys(server, logins, directory, stop, may_boot=may_boot)
 
         servers = [*{server for each in deliveries.values() for server in each.servers}]
         with self._run.key_directory("etcd-servers-") as directory:

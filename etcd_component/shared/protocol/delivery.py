@@ -262,5 +262,3 @@ class DeliveryReport:
     """Those of `DeliveryRequest.unmatched_hosts` that belong to this server."""
     is_cut_short: bool = False
     """Whether `error` has ended work that had begun, so that `written` may be incomplete."""
-    sudo_warning: str = ""
-    """The warning that the server's sudo has recorded the request. The guest leaves it empty."""

@@ -77,3 +77,10 @@ def _missing_python_failure(login: Login, status: int, text: str) -> failures.Fa
         "the node has no Python 3.9 or newer, which updates, backups and the fence need",
         by_hand(Action.OTHER, Text("on {address}, ", address=login.host) + INSTALL_PYTHON),
     )
+
+
+def not_run_failure(printed: str) -> str:
+    """Return the failure of a login that succeeds without running our command."""
+    quote = f" (it printed `{printed}`)" if printed and printed.isprintable() else ""
+    fix = "remove the key's forced command, or give the user a login shell that runs commands"
+    return failure(f"its login did not run the command{quote}", by_hand(Action.OTHER, fix))

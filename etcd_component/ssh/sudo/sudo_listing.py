@@ -8,8 +8,10 @@ from typing import ClassVar, Final
 
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import with_fix
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
+from etcd_component.ssh.diagnosis.failures import failure
 from etcd_component.ssh.sudo import sudoers
 
 Account = tuple[str, int, str]
@@ -82,11 +84,26 @@ class SudoSettings:
     hazards: tuple[str, ...] = ()
     """A warning for each setting that breaks some steps."""
     failure: str = ""
-    """Why the login or its sudo has failed, so that nothing was listed."""
+    """Why the listing has not answered: the login or its sudo has failed, or was too slow."""
+    is_late: bool = False
+    """Whether the `failure` is that of a machine that answers SSH, and whose sudo was too slow."""
+
+    @property
+    def objection(self) -> str:
+        """Why no secret may pass through this sudo, with the fix; empty if secrets may.
+
+        Every sender of secrets follows this. A sudo that answers without a listing gets them.
+        """
+        if not (self.recording and self.recording.records_input):
+            return self.failure
+        problem = Coded("secrets-withheld", "{problem}", problem=self.recording.problem)
+        return failure(problem, by_hand(Action.OTHER, self.recording.fix))
 
     @property
     def warnings(self) -> list[str]:
-        """A warning for each setting, with its fix."""
+        """A warning for each setting, or for a listing that is late, with its fix."""
+        if self.is_late:
+            return [self.failure]
         return [*([self.recording.warning_with_fix] if self.recording else []), *self.hazards]
 
 

@@ -222,3 +222,13 @@ def _as_root(login: Login) -> str:
 
 def _escape_user(login: Login) -> str:
     return re.sub(r"[\\ !=:,()#]", r"\\\g<0>", login.user)  # As sudoers(5) escapes a name.
+
+
+def advise_on_slowness(login: Login) -> Text:
+    """Return the advice for a sudo that takes too long."""
+    return Text(
+        "run `time sudo true` on {address}. If that is slow, check the machine's name"
+        " servers, its own name in /etc/hosts and any LDAP server; otherwise its load and"
+        " disks",
+        address=login.host,
+    )

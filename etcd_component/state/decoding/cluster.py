@@ -5,8 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import Text
-from etcd_component.model import Delivery, Node, resource_names, resource_types, stored_servers
+from etcd_component.model import Delivery, resource_names, resource_types, stored_servers
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.decoding import from_json
 from etcd_component.shared.access.removed import RemovedAccess
@@ -14,7 +13,6 @@ from etcd_component.shared.io.proxy import LOGIN_NAME
 from etcd_component.shared.machine.node_services import BACKUP
 from etcd_component.state import release_0_1
 from etcd_component.state.decoding import access, destroy, machines, pki, under_way
-from etcd_component.state.formats import RECORDING_SERVERS
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.records.adoption import AdoptionRecord
 from etcd_component.state.records.cluster import ClusterRecord
@@ -100,21 +98,9 @@ def _last_begun_restore(instances: _Instances) -> int:
 
 
 def _deliveries(state: LastUpdate, cluster: str) -> dict[str, Delivery]:
-    """Return the clients' servers. The login is blocked on those whose sudo was seen to record."""
-    kind = resource_types.SERVERS
-    stored = state.secret_text(kind, resource_names.servers(cluster), stored_servers.OUTPUT)
-    recording = state.output(kind, resource_names.recording_servers(cluster), RECORDING_SERVERS)
-
-    def blocked(server: Node) -> Node:
-        if server.address not in (recording or ()):
-            return server
-        return server.with_obstacle(
-            "it gets no secrets, because its sudo was seen to record them",
-            Text("run {pulumi:up}, which says how to exempt the login"),
-        )
-
-    deliveries = stored_servers.decode(stored)
-    return {name: each.with_each_server(blocked) for name, each in deliveries.items()}
+    name = resource_names.servers(cluster)
+    stored = state.secret_text(resource_types.SERVERS, name, stored_servers.OUTPUT)
+    return stored_servers.decode(stored)
 
 
 def _left_behind(state: LastUpdate, cluster: str) -> tuple[LeftBehind, ...]:

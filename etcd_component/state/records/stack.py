@@ -97,20 +97,6 @@ class StackRecord:
         is_node = node.address in self._nodes_with_secrets
         return is_node or not self._servers_with_secrets.isdisjoint(node.machine_keys)
 
-    def is_served(self, server: Node) -> bool:
-        """Return whether a client's server may get secrets before its sudo was asked.
-
-        It must have had secrets, and its recorded login must not be blocked.
-        """
-        is_blocked = not self._blocked_servers.isdisjoint(server.machine_keys)
-        return self.has_sent_secrets_to(server) and not is_blocked
-
-    @cached_property
-    def _blocked_servers(self) -> frozenset[object]:
-        """The `Node.machine_keys` of the clients' servers whose recorded login has an obstacle."""
-        blocked = (server for server in self.servers if server.login.obstacle)
-        return frozenset(key for server in blocked for key in server.machine_keys)
-
     @cached_property
     def _nodes_with_secrets(self) -> frozenset[str]:
         """The addresses of the members and monitors that have had secrets."""

@@ -11,13 +11,12 @@ from dataclasses import asdict, replace
 
 from etcd_component.model.decoding import from_json
 from etcd_component.model.login import Login
-from etcd_component.remote_agent import calls, sudo_probe
+from etcd_component.remote_agent import calls
 from etcd_component.remote_agent.calls import CallError
 from etcd_component.shared.protocol.delivery import (
     LOOK,
     RELOAD,
     RELOAD_SECONDS,
-    WRITE,
     DeliveryReport,
     DeliveryRequest,
 )
@@ -34,20 +33,18 @@ def visit(
 ) -> list[DeliveryReport]:
     """Run the guest on a server, and return a report for each request, in order.
 
-    A failure is recorded in the reports, and not raised.
+    A failure is recorded in the reports, and not raised. `most_seconds` limits sudo's time too.
     """
     # Clear `known_in`, so that the advice for a changed host key names only the command `relogin`,
     # and no known_hosts files. That command also works for a server that no stack has recorded yet.
     login = replace(sudo_password.for_server(login), known_in=())
     seconds = sum(_SECONDS.get(request.mode, _WRITE_SECONDS) for request in requests)
-    # Each delivery begins with a write, so that visit also asks sudo, unless time is short.
-    lists_sudo = most_seconds == math.inf and any(each.mode == WRITE for each in requests)
     try:
         answer = calls.run_guest(
             login,
             json.dumps([*map(asdict, requests)]),
             min(seconds, most_seconds),
-            lists_sudo=lists_sudo,
+            may_wait=most_seconds == math.inf,
         )
     except CallError as error:
         may_have_run = error.has_started or error.is_lost
@@ -55,8 +52,4 @@ def visit(
             DeliveryReport(each.client, error.reason, has_answered=False, is_cut_short=may_have_run)
             for each in requests
         ]
-    reports = [from_json(DeliveryReport, report) for report in answer.document["reports"]]
-    found = sudo_probe.read(login, answer.output).recording if lists_sudo else None
-    if found and found.records_input:
-        return [replace(each, sudo_warning=found.warning_with_fix) for each in reports]
-    return reports
+    return [from_json(DeliveryReport, report) for report in answer.document["reports"]]

@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass
 
 from etcd_component.model import Node
 from etcd_component.model.decoding import from_json
-from etcd_component.remote_agent.calls import Agent, CallError
+from etcd_component.remote_agent.calls import Agent, CallError, PublicInput
 from etcd_component.shared.adoption.found import KEY, Found, InspectionRequest
 from etcd_component.shared.io.parallel import for_each
 
@@ -38,6 +38,8 @@ def inspect(
     `seconds` overrides the default timeout.
     """
     stdin = json.dumps(asdict(request))
+    if not (request.root_password or request.passwords or request.reveal):
+        stdin = PublicInput(stdin)
     return for_each(lambda node: _inspect(node, stdin, seconds), nodes)
 
 

@@ -6,7 +6,7 @@ from dataclasses import asdict, dataclass, field
 
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.model import Node
-from etcd_component.remote_agent.calls import Agent, CallError
+from etcd_component.remote_agent.calls import Agent, CallError, PublicInput
 from etcd_component.shared.adoption.contents import ClusterKeys, Contents, Query
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.finding import MachineFinding
@@ -26,6 +26,8 @@ class MachineAnswer:
 def read(nodes: Sequence[Node], query: Query) -> list[MachineAnswer]:
     """Query all nodes in parallel, and return the answers in the order of `nodes`."""
     stdin = json.dumps(asdict(query))
+    if not any(query.root_passwords):
+        stdin = PublicInput(stdin)
 
     def ask(node: Node) -> MachineAnswer:
         try:

@@ -69,9 +69,8 @@ def test_status_0_is_no_answer(command):
 @pytest.mark.parametrize("command", ["facts", "retire", "backup"])
 def test_an_echo_of_the_input_is_no_answer_and_is_not_quoted(ssh, command):
     def echo(_node, _line, stdin, *_, **__):
-        return client.SshSession(
-            0, (stdin.program + stdin.rest.read()).decode(errors="replace"), ""
-        )
+        sent = stdin.content.program + stdin.content.rest.read()
+        return client.SshSession(0, sent.decode(errors="replace"), "")
 
     ssh.side_effect = echo
     assert f"{NOT_RUN};" in str(error_of(command, stdin='{"password": "hunter2"}\n'))

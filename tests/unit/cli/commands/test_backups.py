@@ -82,7 +82,7 @@ class FakeTargets:
         if "backup-files" in line:
             return 0, f"{BANNER}{json.dumps({'files': self.node_files})}\n", ""
         if "backup-verify" in line:
-            self.received = stdin.rest.read()
+            self.received = stdin.content.rest.read()
             note = render_verification("etcd-1", 5)
             waiting = "waiting for another etcd-node, which takes a backup\n"
             return 0, f"{BANNER}{waiting}{note}{note.strip()} [etcd-node backup-verify done]\n", ""

@@ -362,7 +362,7 @@ def test_each_new_machine_whose_sudo_records_is_named(stack, monkeypatch, capsys
     for host in "10.0.0.3", "10.0.0.4":
         stack.answer(host, '{"reports": []}')
     monkeypatch.setattr(sudo_probe, "ask", no_sudo_listings)
-    listing = "Matching Defaults entries for a on b:\n    log_{}\n"
+    listing = "Matching Defaults entries for a on b:\n    log_{}\netcd-sudo-listed 0\n"
 
     (stack.directory / "sudo").write_text(listing.format("output"))
     status, warned = run(monkeypatch, capsys)

@@ -12,7 +12,6 @@ from etcd_component.plan.observations import PatroniView, UploadTrial
 from etcd_component.remote_agent import sudo_probe
 from etcd_component.resources.engine import run
 from etcd_component.resources.review import observation
-from etcd_component.resources.steps import servers
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.ssh.sudo import sudo_listing
@@ -90,6 +89,8 @@ def test_a_deletion_is_refused_for_the_sudo_of_its_recorded_login(site, monkeypa
     site.settings = dict.fromkeys((FIRST, SECOND, "10.10.10.12"), "log_input")
     assert (found := refusals()) == [REFUSED]
     assert "log in as root" not in str(*found)
+    monkeypatch.setattr(sudo_probe, "ask", lambda *_: SudoSettings(failure="slow", is_late=True))
+    assert refusals()[0] == Code("sudo-not-listed")
 
 
 def edit_first(model, **fields):
@@ -171,7 +172,6 @@ def test_a_recorded_server_has_had_none_after_an_obstacle_or_a_failed_first_upda
     skipped = server.with_obstacle("it records", "exempt it")
     for state in (
         edit_record(served, deliveries={"main": Delivery((skipped,))}),
-        edit_record(served, deliveries={"main": Delivery((skipped.with_new_login(server.login),))}),
         edit_record(served, under_way=frozenset({Operation.CREATE})),
     ):
         assert not state.has_sent_secrets_to(server)
@@ -180,7 +180,6 @@ def test_a_recorded_server_has_had_none_after_an_obstacle_or_a_failed_first_upda
 def test_a_recovery_is_refused_for_a_member_and_skips_a_new_server(site):
     plan = site.review(in_repair(stack_plan_of(after(3), with_server())), FIRST, OTHER)
     assert (plan.refusals, plan.warnings) == ((REFUSED,), (SKIPPED,))
-    assert "sudo records the input" in server_of(plan).login.obstacle[0]
 
 
 def test_a_restore_is_refused_before_its_inspection_and_passes_as_root(site):
@@ -202,14 +201,6 @@ def test_the_rest_of_a_failed_first_update_skips_no_server(site):
     assert site.review(in_repair(stack_plan_of(record, with_server())), OTHER).refusals == (
         REFUSED,
     )
-
-
-def test_a_server_from_an_output_is_asked_before_its_delivery_and_no_other_twice(site):
-    site.review(stack_plan_of(NEW, with_server(1)))
-    site.settings, site.asked = {FOURTH: "log_input"}, []
-    resolved = {"main": Delivery((node(OTHER), node(FOURTH)))}
-    found = servers.Servers(None, cluster(1), {})._complete_logins(resolved)["main"].servers
-    assert ([bool(each.login.obstacle) for each in found], site.asked) == ([False, True], [FOURTH])
 
 
 def test_a_limited_update_is_not_refused_for_what_it_leaves_out(site):
@@ -263,26 +254,16 @@ def test_a_create_takes_the_answer_from_the_test_of_its_uploads(site, monkeypatc
     assert (refusal.place, site.asked) == (f"etcd-1 ({FIRST}), server {FIRST}", [])
 
 
-def seen_to_record(address):
-    """Return the record after an update whose delivery has seen this server's sudo record."""
-    exported = export(recorded(with_server(address=address)), revealed=True)
+def test_a_state_that_lists_recording_servers_still_opens():
+    exported = export(recorded(with_server()), revealed=True)
     resources = exported["deployment"]["resources"]
     (own,) = (each for each in resources if each["type"] == SERVERS)
     urn = own["urn"].replace("etcd-servers", "etcd-recording-servers")
-    resources.append(own | {"urn": urn, "outputs": {"addresses": [address]}})
-    return stack_of(parse(exported))
+    resources.append(own | {"urn": urn, "outputs": {"addresses": [OTHER]}})
+    assert [each.address for each in stack_of(parse(exported)).servers] == [OTHER]
 
 
-@pytest.mark.parametrize("address", [OTHER, FIRST])
-def test_a_server_that_was_seen_to_record_gets_no_secret_until_that_has_ended(site, address):
-    record = seen_to_record(address)
-    assert [bool(each.login.obstacle) for each in record.servers] == [True]
-    plan = stack_plan_of(record, with_server(address=address))
-    assert server_of(site.review(plan, address)).login.obstacle
-    exempted = site.review(plan)
-    assert (exempted.refusals, server_of(exempted).login.obstacle) == ((), ())
-
-
-def test_a_server_that_was_seen_to_record_holds_up_no_recovery(site):
-    plan = site.review(in_repair(stack_plan_of(seen_to_record(OTHER), with_server())), OTHER)
-    assert (plan.refusals, plan.warnings) == ((), (SKIPPED,))
+def test_a_restore_is_refused_if_sudo_answers_too_late(site, monkeypatch):
+    monkeypatch.setattr(sudo_probe, "ask", lambda *_: SudoSettings(failure="slow", is_late=True))
+    plan = stack_plan_of(NEW, cluster(1, restore=Restore(1, backup="latest")))
+    assert site.review(plan).refusals == (Code("sudo-not-listed"),)

@@ -5,7 +5,6 @@ import threading
 from contextlib import nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
-from unittest import mock
 
 import pulumi
 import pytest
@@ -15,19 +14,16 @@ from etcd_component.resources.delivery import after_steps
 from etcd_component.resources.engine.update_end import UpdateEnd
 from etcd_component.resources.steps.servers import Servers
 from etcd_component.shared.patroni.scope import ScopesReading
-from etcd_component.state.formats import RECORDING_SERVERS
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.clients.simulated_servers import (
     HOSTS,
     MAIN,
-    PASSWORD,
     REPLICA,
     Machine,
     World,
 )
 from tests.unit.helpers.program.recording import cluster, node, record, recorded
 from tests.unit.helpers.state.exported import export, record_of
-from tests.unit.resources.delivery.scheduling import Engine
 
 
 def model(size=1, **fields):
@@ -205,15 +201,3 @@ def test_a_password_waits_for_outputs_that_no_update_has_resolved(world, resolve
     partial = Delivery(HOSTS.servers[:1], is_complete=False)
     made = update(model(password="new", delivery=partial), by_hand)
     assert (password_in(made), world.gaps) == ("old", [])
-
-
-def test_a_server_whose_sudo_has_logged_the_delivery_is_recorded(monkeypatch):
-    engine, resource = Engine(monkeypatch), mock.Mock()
-    visit = engine.world.visit
-    engine.world.visit = lambda login, requests: [
-        replace(each, sudo_warning="it records input" * (login.host == REPLICA))
-        for each in visit(login, requests)
-    ]
-    monkeypatch.setattr(pulumi, "ComponentResource", resource)
-    engine.update(PASSWORD)
-    resource.return_value.register_outputs.assert_called_once_with({RECORDING_SERVERS: [REPLICA]})

@@ -172,13 +172,3 @@ def test_logins_through_a_proxy_are_limited(monkeypatch):
     monkeypatch.setattr(deployer, "for_each", limited := mock.Mock(wraps=deployer.for_each))
     Unchanging().deliver(WIDE)
     limited.assert_called_once()
-
-
-def test_a_warning_about_sudo_is_kept_for_its_server():
-    servers = Servers(LED)
-    visit = servers.visit
-    servers.visit = lambda login, requests: [
-        replace(each, sudo_warning="it records input" * (login.host == PRIMARY))
-        for each in visit(login, requests)
-    ]
-    assert servers.deliver(WIDE).sudo_warnings == {PRIMARY: "it records input"}

@@ -52,7 +52,7 @@ def ssh(monkeypatch):
 def test_only_machines_with_a_step_to_run_get_the_hold(ssh, edit, hosts):
     update(edited(**edit))
     assert {call.args[0].host for call in ssh.call_args_list} == hosts
-    assert all(json.loads(call.args[2])["users"] == ["pg"] for call in ssh.call_args_list)
+    assert all(json.loads(call.args[2].content)["users"] == ["pg"] for call in ssh.call_args_list)
 
 
 def test_a_preview_places_nothing(ssh):
