@@ -30,7 +30,7 @@ from etcd_component.model.login import Transport
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.ssh.credentials.keys import SET_KEY_FROM_FILE
 from etcd_component.ssh.settings import openssh_logins
-from etcd_component.ssh.workstation import paths
+from etcd_component.ssh.workstation import loaded_files, paths
 from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 from etcd_component.text.input_text import UndecodableError, decode
 from etcd_component.text.suggestions import hint
@@ -638,6 +638,7 @@ def _unknown_key(name: str) -> tuple[str, str]:
 def _add_checksums_from_file(
     known: releases.Checksums, file: Path, diagnostics: Diagnostics
 ) -> releases.Checksums:
+    loaded_files.note(file)
     try:
         with file.open("rb") as stream:
             content = stream.read(MAX_CHECKSUMS_BYTES + 1)

@@ -124,6 +124,12 @@ def settings(stack: str, project: Path, file: Path | None = None) -> Mapping[str
     return {key: yaml_nodes.value_of(node, []) for key, node in nodes.items()}
 
 
+def environments(stack: str, project: Path) -> Any:
+    """Return what the stack file imports from Pulumi ESC; None if it imports nothing."""
+    node = yaml_nodes.read_pulumi_file(default_file(stack, project)).get("environment")
+    return node and yaml_nodes.value_of(node, [])
+
+
 def top_level_keys(stack: str, project: Path, file: Path | None = None) -> Mapping[str, str]:
     """Return the stack file's top-level keys, with each scalar's text; empty if unreadable."""
     nodes = yaml_nodes.read_pulumi_file(file or default_file(stack, project))

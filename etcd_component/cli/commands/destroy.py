@@ -16,6 +16,7 @@ from etcd_component.advice.text import Text, either, join, render
 from etcd_component.cli import advised_commands, terminal
 from etcd_component.cli.commands import destroy_patroni, relogin
 from etcd_component.cli.commands.recover import recover
+from etcd_component.cli.engine import confirmation
 from etcd_component.cli.engine.run import pulumi
 from etcd_component.debug_log.errors import ignoring
 from etcd_component.model import resource_names, resource_types
@@ -109,21 +110,21 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         terminal.say(
             Text("To keep them, delete the cluster from the program and run {pulumi:up} instead.")
         )
-        _confirm("Destroy them, too?", "--all")
+        _confirm(stack, "Destroy them, too?", "--all")
     # With --skip-preview Pulumi would not ask for confirmation, so ask here.
     if flags.get("skip_preview") and not flags.get("yes"):
-        _confirm(question, "--yes")
+        _confirm(stack, question, "--yes")
     if failed:
         terminal.say("Login failed on these machines, so nothing can be uninstalled there now:")
         terminal.say(*(f"  {name} on {host}: " + reason for name, (host, reason) in failed.items()))
         _say_how_to_log_in(stack, [each.login for each in uninstalls if each.owner in failed])
         _report_running_machines(previous, uninstalls, failed)
         if not skip_unreachable:
-            _confirm("Skip them and destroy everything else?", "--skip-unreachable")
+            _confirm(stack, "Skip them and destroy everything else?", "--skip-unreachable")
     if texts := _warnings(previous, reachable):
         terminal.say(*("warning: " + text + "." for text in texts))
         if flags.get("skip_preview") and not flags.get("yes"):
-            _confirm("Destroy it nevertheless?", "--yes")
+            _confirm(stack, "Destroy it nevertheless?", "--yes")
     status = _destroy(stack, previous, uninstalls, failed, question, flags)
     if status == 0:
         _say_what_is_left(previous, handed_back, failed)
@@ -368,9 +369,13 @@ def _describe_unrecorded_claims(previous: StackRecord) -> Iterator[str]:
             yield f"  {name} on {instance.address}\n    {command} --owner {cluster.owner}"
 
 
-def _confirm(question: str, flag: str) -> None:
-    if not (sys.stdin.isatty() and terminal.agrees(question)):
-        raise ReportedError(f"No changes were made. Confirm it in a terminal, or with {flag}")
+def _confirm(stack: str, question: str, flag: str) -> None:
+    if sys.stdin.isatty():
+        require_unchanged = confirmation.remember_basis(stack, confirmation.read_deployment(stack))
+        if terminal.agrees(question):
+            require_unchanged()
+            return
+    raise ReportedError(f"No changes were made. Confirm it in a terminal, or with {flag}")
 
 
 def find_unreachable(

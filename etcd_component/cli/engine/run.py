@@ -6,18 +6,16 @@ import sys
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict
 from functools import cache
-from pathlib import Path
 from typing import Any, Final
 
 from etcd_component.advice.message import ShownMessages
 from etcd_component.cli import advised_commands, progress, terminal
-from etcd_component.cli.engine import flag_advice, lost_connections, process
+from etcd_component.cli.engine import confirmation, flag_advice, lost_connections, process
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.cli.prompts import dialog, passphrase
 from etcd_component.command_lines.message_protocol import Request
 from etcd_component.command_lines.pulumi_command_line import PulumiCommandLine
 from etcd_component.debug_log.errors import ignoring, log_ignored
-from etcd_component.inventory import stack_file
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 from etcd_component.status.output.open_restores import describe_open_restores
@@ -72,9 +70,13 @@ def pulumi(
     is_complete = "--" not in options and all(value for _, value in given)
     names = {name for name, _ in given}
     names |= {name for name, _ in PulumiCommandLine.parse([], os.environ).flags} & _AS_VARIABLES
-    before = cache(lambda: state["deployment"] if state else _deployment(stack))
+    before = cache(lambda: state["deployment"] if state else confirmation.read_deployment(stack))
     protected = backend.protecting_state(stack, watch=command == "destroy")
-    with contextlib.nullcontext() if command == "preview" else protected:
+    may_ask = command == "up" and not flags.get("yes") and _is_interactive()
+    with (
+        contextlib.nullcontext() if command == "preview" else protected,
+        confirmation.noting_loaded_files() if may_ask else contextlib.nullcontext(),
+    ):
         with contextlib.ExitStack() as context:
             if (
                 is_complete
@@ -137,19 +139,6 @@ def _answer_in_advance(stack: str, before: _ReadState, context: contextlib.ExitS
     return provider not in (None, "passphrase")
 
 
-def _deployment(stack: str) -> Any:
-    return backend.export_state(stack, secrets=False, any_format=True)["deployment"]
-
-
-def _preview_basis(stack: str, deployment: Mapping[str, Any]) -> object:
-    """Return the configuration and the state on which a preview is based.
-
-    A plain `pulumi up` holds both fixed while it asks for confirmation. Here the preview is a
-    separate run, so the caller checks after the confirmation that neither has changed.
-    """
-    return repr(stack_file.settings(stack, Path.cwd())), deployment.get("resources")
-
-
 def _run_with_report(
     command: str,
     stack: str,
@@ -192,7 +181,7 @@ def _run_with_report(
             # Pulumi's own, which depends on its version.
             return run(command, *options, is_preview=False).status
         shared = (word for word in options if word.partition("=")[0] != "--continue-on-error")
-        previewed = None if is_confirmed else _preview_basis(stack, before())
+        require_unchanged = None if is_confirmed else confirmation.remember_basis(stack, before())
         exited = run(*_PREVIEWS[command], *shared, is_preview=True)
         if exited.status:
             return exited.status
@@ -200,11 +189,8 @@ def _run_with_report(
         question = question or f"{'Update' if command == 'up' else 'Destroy'} the stack {stack}?"
         if exited.was_interrupted or not (is_confirmed or terminal.agrees(question)):
             raise ReportedError("cancelled; no changes were made")
-        if not is_confirmed and _preview_basis(stack, _deployment(stack)) != previewed:
-            raise ReportedError(
-                f"the configuration or the state of the stack {stack} has changed since the preview"
-                " began, so no changes were made. Run the command again for a new preview"
-            )
+        if require_unchanged:
+            require_unchanged()
     exited = run(command, *options, "--yes", "--skip-preview", is_preview=False)
     if exited.status and exited.was_interrupted:
         terminal.say("", "It was interrupted. To finish it, run the same command again.")

@@ -25,6 +25,7 @@ from etcd_component.model.errors import (
     Diagnostics,
     InvalidInventory,
 )
+from etcd_component.ssh.workstation import loaded_files
 from etcd_component.text.suggestions import hint
 from etcd_component.text.yaml_nodes import MAX_DEPTH, SPLIT, Budget, file_error
 
@@ -74,6 +75,7 @@ class VarsFolders:
 
     def _list_directory(self, directory: str) -> list[os.DirEntry[str]]:
         """Return the sorted entries of a directory, without hidden files and editors' backups."""
+        loaded_files.note(Path(directory))
         listed = []
         try:
             with os.scandir(directory) as entries:

@@ -11,6 +11,7 @@ from etcd_component.inventory.reading.limits import MAX_BYTES
 from etcd_component.inventory.values import kind
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.shared.values import pasted_text
+from etcd_component.ssh.workstation import loaded_files
 from etcd_component.text import input_text, yaml_nodes
 from etcd_component.text.yaml_nodes import SPLIT, Budget, file_error
 
@@ -19,6 +20,7 @@ _SURROGATE_PAIR: Final = r"\\ud[89ab][0-9a-f]{2}\\ud[c-f][0-9a-f]{2}"
 
 def read_text(path: Path, errors: str = "strict") -> str:
     """Return the text of a file. `errors` is as for `bytes.decode`. Raises InvalidInventory."""
+    loaded_files.note(path)
     try:
         with path.open("rb") as file:
             content = file.read(MAX_BYTES + 1)

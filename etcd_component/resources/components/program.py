@@ -23,6 +23,7 @@ from etcd_component.resources.components.stack_settings import stack_setting
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.messages import display
+from etcd_component.ssh.workstation import loaded_files
 
 if TYPE_CHECKING:
     from etcd_component.resources.components.cluster import EtcdCluster
@@ -160,6 +161,7 @@ def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration
         stack=run.stack_name(),
         config_file=os.path.relpath(file, directory),
     )
+    loaded_files.require_same()
     written = stack_file.settings(stack, directory, file)
     secret_keys = [key for key in KEYS if pulumi.runtime.is_config_secret(f"{NAMESPACE}:{key}")]
     exposed = exposed_secrets.in_settings(get, written, current.previous, secret_keys)

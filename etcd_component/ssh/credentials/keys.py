@@ -11,7 +11,7 @@ from etcd_component.ssh import client
 from etcd_component.ssh.credentials import identities, key_format
 from etcd_component.ssh.errors import USE_OPENSSH, LoginError, collect_findings
 from etcd_component.ssh.settings.config import AGENT_VARIABLE, HostConfig
-from etcd_component.ssh.workstation import paths
+from etcd_component.ssh.workstation import loaded_files, paths
 from etcd_component.text.input_text import UndecodableError, decode, repair_pasted_file, trim
 
 _HARDWARE_IDENTITIES = ("id_ed25519_sk", "id_ecdsa_sk")
@@ -205,6 +205,7 @@ def read_key(file: Path, passphrase: str | None, certificates: Iterable[Path] = 
     `certificates` are files to try after the default `KEY-cert.pub`. Raises LoginError, which never
     contains a part of the key.
     """
+    loaded_files.note(file)
     try:
         text = decode(file.read_bytes())
     except FileNotFoundError:

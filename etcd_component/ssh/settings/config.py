@@ -20,7 +20,7 @@ from etcd_component.debug_log.errors import log_ignored
 from etcd_component.model.login import Login
 from etcd_component.ssh.diagnosis.equal_failures import quoted
 from etcd_component.ssh.errors import LoginError
-from etcd_component.ssh.workstation import tools
+from etcd_component.ssh.workstation import loaded_files, tools
 from etcd_component.ssh.workstation.paths import exists, is_file
 
 DEFAULT_PORT = 22
@@ -154,7 +154,8 @@ def read_host_config(host: str, *, port: int | None, user: str | None, home: Pat
     `ssh` rejects the configuration.
     """
     home = home_with(home, "config")
-    files = tuple(file for file in (home / ".ssh" / "config", SYSTEM_FILE) if is_file(file))
+    loaded_files.note(own := home / ".ssh" / "config")
+    files = tuple(file for file in (own, SYSTEM_FILE) if is_file(file))
     if not any(_is_relevant(file, file.parent) for file in files) or shutil.which("ssh") is None:
         return HostConfig(host.lower(), host.lower(), port or DEFAULT_PORT, user)
     if host != host.lower() and not _has_own_block(files, host):
@@ -214,6 +215,7 @@ def _is_relevant(file: Path, directory: Path, depth: int = 0) -> bool:
     """
     if depth > _MAX_INCLUDE_DEPTH:
         return True
+    loaded_files.note(file)
     try:
         lines = file.read_text(encoding="utf-8", errors="replace").splitlines()
     except OSError:

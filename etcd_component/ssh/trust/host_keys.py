@@ -17,7 +17,7 @@ from etcd_component.ssh import dial
 from etcd_component.ssh.diagnosis.equal_failures import quoted
 from etcd_component.ssh.errors import USE_OPENSSH, LoginError
 from etcd_component.ssh.settings.config import DEFAULT_PORT, DEFAULT_USER, HostConfig
-from etcd_component.ssh.workstation import paths, tools
+from etcd_component.ssh.workstation import loaded_files, paths, tools
 from etcd_component.text.input_text import unix_lines
 
 HOST_KEY_TYPES = (
@@ -131,6 +131,7 @@ def name_of(host_config: HostConfig) -> str:
 
 def known_keys(host_config: HostConfig, file: Path) -> list[KnownKey]:
     """Return a host's lines in a known_hosts file; none if the file is missing."""
+    loaded_files.note(file)
     if not paths.exists(file):
         return []
     known = []

@@ -1,5 +1,6 @@
 """What a person sees of Pulumi's events, and when an update may begin."""
 
+import copy
 import json
 import subprocess
 import sys
@@ -7,15 +8,18 @@ from types import SimpleNamespace
 
 import pytest
 
+from etcd_component import inventory
 from etcd_component.advice.message import Message, Rank, ShownMessages
 from etcd_component.cli import progress, terminal
-from etcd_component.cli.commands import backups
+from etcd_component.cli.commands import backups, destroy
 from etcd_component.cli.engine import process, run
 from etcd_component.cli.engine.process import PulumiExit
 from etcd_component.cli.engine.report import ProgressReport
 from etcd_component.command_lines.message_protocol import encode
+from etcd_component.inventory.stack_config import SITE_FILE
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.ssh.workstation import loaded_files
 from etcd_component.state import backend
 from etcd_component.state.records.cluster import ClusterRecord
 from etcd_component.state.steps import REMOTE_COMMAND
@@ -340,6 +344,94 @@ def test_a_yes_counts_only_for_what_was_previewed(engine, monkeypatch, tmp_path,
     with pytest.raises(ReportedError, match="has changed since the preview"):
         run.pulumi(command, "prod")
     assert len(engine.calls) == 1
+
+
+INVENTORY = "etcd: {hosts: {10.0.0.1: {etcd_seq: 1}}, vars: {etcd_cluster: etcd}}"
+SOURCES = {
+    "Pulumi.yaml": "name: etcd",
+    "Pulumi.prod.yaml": "config: {}",
+    "hosts.yml": INVENTORY,
+    "group_vars/etcd/a.yml": "etcd_snapshot_count: 9000",
+    "site.yml": "sshUser: admin",
+    "SHA256SUMS": f"{'a' * 64}  etcd-v3.6.99-linux-amd64.tar.gz",
+}
+
+
+@pytest.fixture
+def project(engine, monkeypatch, tmp_path):
+    """A project whose program loads its inventory in each run of the engine."""
+    monkeypatch.chdir(tmp_path)
+
+    def write(name, text):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        if text is None:
+            (tmp_path / name).unlink()
+        else:
+            (tmp_path / name).write_text(text)
+
+    def load():
+        get = {"inventoryFile": "hosts.yml", "checksumsFile": "SHA256SUMS"}.get
+        inventory.load(get, {SITE_FILE: "site.yml"}, offline=True)
+
+    for each in SOURCES.items():
+        write(*each)
+    start = process.run_with_events
+    monkeypatch.setattr(process, "run_with_events", lambda *words: load() or start(*words))
+    return SimpleNamespace(write=write, load=load)
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("hosts.yml", INVENTORY.replace("10.0.0.1", "10.0.0.2")),
+        ("group_vars/etcd/a.yml", "etcd_snapshot_count: 9001"),
+        ("group_vars/etcd/a.yml", None),
+        ("group_vars/etcd/b.yml", "etcd_safeguard: false"),
+        ("group_vars/all.yml", "etcd_safeguard: false"),
+        ("host_vars/10.0.0.1.yml", "etcd_repair: 1"),
+        ("site.yml", "sshUser: other"),
+        ("SHA256SUMS", SOURCES["SHA256SUMS"].replace("aa", "bb")),
+        ("Pulumi.yaml", "{name: etcd, config: {'etcd:sshUser': other}}"),
+        ("Pulumi.prod.yaml", "{config: {}, environment: [other]}"),
+    ],
+)
+def test_a_yes_counts_only_for_the_files_that_were_loaded(engine, project, monkeypatch, name, text):
+    monkeypatch.setattr(terminal, "agrees", lambda _: project.write(name, text) or True)
+    with pytest.raises(ReportedError, match="has changed since the preview"):
+        run.pulumi("up", "prod")
+    assert engine.calls == ["preview"]
+
+
+@pytest.mark.parametrize("name", ["hosts.yml", "group_vars/.all.yml.swp", "notes.txt"])
+def test_a_file_that_is_saved_unchanged_or_not_loaded_stops_nothing(project, monkeypatch, name):
+    monkeypatch.setattr(terminal, "agrees", lambda _: project.write(name, INVENTORY) or True)
+    assert run.pulumi("up", "prod") == 0
+
+
+def test_the_program_notices_an_edit_while_pulumi_itself_asks(project, monkeypatch):
+    def preview_and_update(_):
+        project.load()
+        project.load()
+        loaded_files.require_same()
+        project.write("site.yml", "sshUser: other")
+        project.load()
+        loaded_files.require_same()
+
+    monkeypatch.setattr(process, "run_in_terminal", preview_and_update)
+    with pytest.raises(ReportedError, match=r"site\.yml has changed since the preview"):
+        run.pulumi("up", "prod", "--diff")
+
+
+@pytest.mark.usefixtures("engine")
+def test_each_question_of_a_destroy_counts_only_for_the_state_before_it(monkeypatch):
+    resources = []
+    state = {"deployment": {"resources": resources}}
+    monkeypatch.setattr(backend, "export_state", lambda *_, **__: copy.deepcopy(state))
+    monkeypatch.setattr(sys.stdin, "isatty", lambda: True)
+    destroy._confirm("prod", "Destroy?", "--yes")
+    monkeypatch.setattr(terminal, "agrees", lambda _: resources.append({"urn": MACHINE}) or True)
+    with pytest.raises(ReportedError, match="has changed since"):
+        destroy._confirm("prod", "Destroy?", "--yes")
 
 
 @pytest.mark.parametrize("options", ["--target", "-m", "--", "-c a=b", "--config-file other"])
