@@ -5,7 +5,7 @@ that did not answer then, and a step that the review did not expect to run.
 """
 
 import asyncio
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -73,7 +73,8 @@ def guard(
         text = " ".join(render(f"{login.host} got no secret: " + objection, terms).split())
         return objection and command_line(["sh", "-c", 'echo "$0" >&2; exit 1', printable(text)])
 
-    refusal = pulumi.Output.from_input(find_refusal(stdin))
+    finding: Awaitable[str] = find_refusal(stdin)
+    refusal: pulumi.Output[str] = pulumi.Output.from_input(finding)
 
     def or_refusal(script: pulumi.Input[str] | None) -> pulumi.Output[Any]:
         return pulumi.Output.all(refusal, script).apply(lambda known: known[0] or known[1])
