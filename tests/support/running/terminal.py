@@ -36,6 +36,7 @@ def converse(line, answers, directory, environment, status=0, *, must_ask=True):
                 os.write(ours, report * chunk.count(query))
             if left and left[0][0] in _text(printed[seen:]):
                 answer, seen = left.pop(0)[1], len(printed)
+                answer = answer() if callable(answer) else answer
                 os.write(ours, (answer if answer == CTRL_C else f"{answer}\r").encode())
         assert (process.wait(), left if must_ask else []) == (status, [])
     finally:
