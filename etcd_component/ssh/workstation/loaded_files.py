@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from etcd_component.debug_log.errors import expecting
-from etcd_component.model.errors import ReportedError
+from etcd_component.ssh.errors import WorkstationError
 from etcd_component.ssh.workstation import local_failures
 
 VARIABLE: Final = "ETCD_CLUSTER_LOADED_FILES"
@@ -34,16 +34,16 @@ def note_again() -> None:
 
 
 def require_same() -> None:
-    """Raise ReportedError if a file or folder was noted with two different contents."""
+    """Raise WorkstationError if a file or folder was noted with two different contents."""
     first: dict[str, str] = {}
     for path, fingerprint in _read_journal():
         if first.setdefault(path, fingerprint) != fingerprint:
             raise changed_error(path)
 
 
-def changed_error(what: str) -> ReportedError:
+def changed_error(what: str) -> WorkstationError:
     """Return the refusal of a confirmation that was given for something else."""
-    return ReportedError(
+    return WorkstationError(
         f"{what} has changed since the preview began, so no changes were made. Run the command"
         " again for a new preview"
     )
