@@ -90,7 +90,7 @@ def test_the_life_of_a_cluster_leaves_no_secret_in_the_log(nodes, project, trans
         added = [
             len(logins(nodes, n)) - had for n, had in zip((FIRST, SERVER), before, strict=True)
         ]
-        assert added == [0, 1]
+        assert added in ([0, 1], [0, 0])  # With OpenSSH, the last connection may still be open.
 
         # A member that has had secrets is refused too, once an update has changes.
         shell(nodes, FIRST, "sed -i /^Defaults:admin/d /etc/sudoers")
