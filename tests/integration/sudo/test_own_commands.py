@@ -13,13 +13,14 @@ from etcd_component.cli.commands import destroy, preflight
 from etcd_component.cli.prompts import askpass
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe.connections import logins, switched_logins
-from etcd_component.remote_agent import journal
+from etcd_component.remote_agent import journal, sudo_probe
 from etcd_component.shared.protocol.delivery import LOOK
 from etcd_component.ssh import client
 from etcd_component.ssh.sudo import sudo_password, sudoers
 from etcd_component.state.editing import Uninstall
 from etcd_component.status.collect import visit
 from tests.integration.sudo.fake_site import PASSWORD, RIGHT, WRONG, login, site, step
+from tests.support.running.waiting import NEVER
 from tests.unit.helpers.codes import Code
 
 __all__ = ["site"]
@@ -73,6 +74,14 @@ def test_a_switch_is_refused_for_a_wrong_password(site):
 def test_a_slow_program_does_not_use_up_the_limit_of_a_command(site):
     site.askpass(f"sleep 1; {RIGHT}")
     assert client.run_once(login(), "sudo -n cat", b"input", 0.5) == (0, "input", "")
+
+
+@pytest.mark.usefixtures("site")
+def test_a_held_secret_follows_the_password_and_the_listing():
+    line, held = sudo_probe.guard(login(), "sudo -n cat", b"secret")
+    status, output, _ = client.run_once(login(), line, held, NEVER)
+    assert (status, output.endswith("\nsecret")) == (0, True)
+    assert sudo_probe.without_listing(output) == "secret"
 
 
 def test_a_destroy_skips_no_machine_for_a_wrong_password(site):
