@@ -27,12 +27,6 @@ _CHECKOUT: Final = Path(__file__).parents[1]
 _PROGRAM: Final = ("Pulumi.yaml", "__main__.py", "etcd_component")
 
 
-def newest_format_of(release: str) -> str:
-    """The newest format that a release writes."""
-    releases = [*COMMITS]
-    return [each for each in FORMATS if releases.index(each) <= releases.index(release)][-1]
-
-
 def commit_of(release: str) -> str:
     """The commit of a release, or of any revision of git. Raises LookupError if it is unknown."""
     revision = f"{COMMITS.get(release, release)}^{{commit}}"

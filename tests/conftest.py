@@ -42,11 +42,7 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 # Pulumi's mocks need an event loop, which Python 3.14 no longer creates on demand.
 asyncio.set_event_loop(asyncio.new_event_loop())
 
-pytest_plugins = [
-    "tests.support.plugins.features",
-    "tests.support.plugins.quick",
-    "tests.support.plugins.sampling",
-]
+pytest_plugins = ["tests.support.plugins.quick"]
 # Failed assertions in helper modules then show their values, as those in tests do.
 pytest.register_assert_rewrite(
     "tests.backup", "tests.live", "tests.monitoring", "tests.node", "tests.scripts", "tests.unit"

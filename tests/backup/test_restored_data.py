@@ -49,7 +49,6 @@ def restore(programs, database, data, first):
     return data / "member"
 
 
-@pytest.mark.sampled(1)
 def test_a_former_token_is_refused_at_once_after_each_restore(programs, former, tmp_path):
     database, token = former
     for first in (FIRST, 2 * FIRST):
@@ -83,7 +82,6 @@ class Root:
     call_with_retries = call
 
 
-@pytest.mark.sampled(1)
 def test_patronis_keys_and_login_pass_from_one_database_to_another(programs, former, tmp_path):
     today, past = (restore(programs, former[0], tmp_path / name, FIRST) for name in "ab")
     keys = {

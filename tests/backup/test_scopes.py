@@ -15,7 +15,6 @@ from tests.unit.helpers.clients.moving import keys
 __all__ = ["programs"]
 
 
-@pytest.mark.sampled(1)
 def test_a_scope_among_many_keys_is_found_by_its_lease(programs, tmp_path):
     with serving(programs, tmp_path / "data") as call:
         for number in range(180):

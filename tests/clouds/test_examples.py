@@ -13,7 +13,7 @@ import pytest
 from tests.clouds.examples import ROOT, SECRETS, Run, boot_checkers, created, python
 from tests.support.instructions import documented
 
-pytestmark = [pytest.mark.feature("clouds"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 both = pytest.mark.parametrize("cloud", ["aws", "hetzner"])
 SSH_FROM = ["203.0.113.7/32"]

@@ -6,8 +6,6 @@ import pytest
 
 from tests.clouds.examples import ROOT
 
-pytestmark = pytest.mark.feature("clouds")
-
 STUBS = {
     "systemctl": 'echo "systemctl $*"',
     # The volume is attached while the script waits.

@@ -12,8 +12,6 @@ import pytest
 from etcd_component.remote_agent import agent_file, guest_file
 from tests.support.packages.debian_python import NEWEST, OLDEST, command
 
-pytestmark = pytest.mark.feature("install")
-
 LOAD_ALL = """
 import importlib, sys, zipfile
 sys.path.insert(0, sys.argv[1])

@@ -12,7 +12,7 @@ from dev.lab.shell import run
 from tests.live.readme import copy_checkout
 from tests.support.running.terminal import converse
 
-pytestmark = [pytest.mark.feature("lab"), pytest.mark.slow, pytest.mark.timeout(3600)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]
 
 CHECKOUT = Path(__file__).parents[2]
 BASE = "localhost/debian-for-tests"

@@ -10,8 +10,6 @@ import pytest
 from dev.lab import Lab, LabError
 from tests.lab.conftest import Ssh, start_lab_command, traces
 
-pytestmark = pytest.mark.feature("lab")
-
 DELAY = 200
 SSH, CLOSED = 22, 2380
 

@@ -10,8 +10,6 @@ import pytest
 from dev.lab import Lab, archive, node
 from tests.lab.conftest import start_lab_command, traces
 
-pytestmark = pytest.mark.feature("lab")
-
 
 @pytest.fixture
 def lab(one_run_at_a_time: None) -> Iterator[Lab]:

@@ -9,8 +9,6 @@ import pytest
 
 from dev.walk import clients
 
-pytestmark = pytest.mark.feature("lab")
-
 Call = tuple[str, str, int, int]
 """`write`, `lost write` (without a response) or `read`; the value; start and end time."""
 

@@ -14,8 +14,6 @@ import yaml
 from dev.lab import Lab, LabError, monitor, node, releases
 from dev.waiting import eventually
 
-pytestmark = pytest.mark.feature("lab")
-
 if TYPE_CHECKING:
     from tests.lab.conftest import Ssh
 
@@ -138,7 +136,6 @@ def test_a_node_that_this_machine_cannot_reach_boots_all_the_same(lab: Lab, is_o
     assert [each.running for each in lab.nodes()] == [True, True]
 
 
-@pytest.mark.core
 def test_a_killed_node_restarts_with_its_disk(lab: Lab, ssh: Ssh) -> None:
     before = node.init(lab.naming, SECOND)
     lab.exec(FIRST, "touch", "/var/kept", "/run/lost")

@@ -12,7 +12,7 @@ from dev.nodes.inspection import FIRST, logins
 from dev.nodes.proxied import INNER, OUTER, Proxy, behind_proxies
 from tests.support.running.waiting import NEVER
 
-pytestmark = [pytest.mark.feature("lab"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def user_on(address, person):

@@ -8,8 +8,6 @@ import pytest
 
 from dev.lab import LabError, naming, sysctls
 
-pytestmark = pytest.mark.feature("lab")
-
 INSTANCES = "fs/inotify/max_user_instances"
 FORWARDING = "net/ipv4/ip_forward"
 

@@ -13,8 +13,6 @@ from dev.driver.stack import Stack
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import Connect
 
-pytestmark = pytest.mark.feature("tls")
-
 NODES = (10, 11, 12)
 CLIENT, PEER = 2379, 2380
 

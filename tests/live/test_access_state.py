@@ -17,7 +17,6 @@ from tests.support.running.stubs import with_unknown_stubs
 
 __all__ = ["person"]
 
-pytestmark = pytest.mark.feature("users", "openssh")
 
 MAX_BYTES = 12 * 1024
 """What a user with a generated password and a role of its own may add to the state."""

@@ -17,7 +17,7 @@ from tests.live.status import apply_edits, read_status
 
 __all__ = ["network"]
 
-pytestmark = [pytest.mark.feature("addresses"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def iptables(lab: Lab, node: int, *rule: str) -> None:
@@ -89,7 +89,6 @@ def move_a_disk(stack: Stack, network: Lab) -> None:
     assert shell(network, 12, "ls /data/etcd") == "member"
 
 
-@pytest.mark.feature("addresses", "half-done")
 def test_a_member_moves_while_a_new_peer_port_is_half_done(network, project, connect):
     stack = project.stack(inventory(network, 3, etcd_backup=True))
     stack.up()
@@ -107,7 +106,6 @@ def test_a_member_moves_while_a_new_peer_port_is_half_done(network, project, con
     assert stack.up().changed == {}
 
 
-@pytest.mark.feature("addresses", "half-done")
 @pytest.mark.parametrize("is_half_done", [False, True])
 def test_a_member_joins_before_a_new_peer_port_is_in_use(network, project, connect, is_half_done):
     stack = project.stack(inventory(network, 2))
@@ -127,7 +125,6 @@ def test_a_member_joins_before_a_new_peer_port_is_in_use(network, project, conne
     assert stack.up().changed == {}
 
 
-@pytest.mark.feature("addresses", "half-done")
 @pytest.mark.parametrize("has_restarted", [False, True])
 def test_a_wiped_member_rejoins_while_a_new_peer_port_is_half_done(
     network, project, connect, has_restarted
@@ -159,7 +156,6 @@ def test_a_wiped_member_rejoins_while_a_new_peer_port_is_half_done(
     assert stack.up().changed == {}
 
 
-@pytest.mark.feature("addresses", "half-done")
 def test_the_only_member_is_replaced_while_a_new_peer_port_is_half_done(network, project, connect):
     stack = project.stack(inventory(network, 1))
     stack.up()

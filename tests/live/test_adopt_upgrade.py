@@ -20,7 +20,7 @@ from tests.node.adoption import inspect
 from tests.support.clusters import debian_etcd
 from tests.support.clusters.debian_etcd import Debian
 
-pytestmark = [pytest.mark.feature("adoption", "versions"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 OLDEST = minors.OLDEST.adoptable_from
 DEBIAN, TARGET, NEXT_MINOR = ADOPTED[1], "3.5.35", "3.6.16"

@@ -15,7 +15,7 @@ from tests.live.adoptions import described
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 
-pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 AUTH_IS_OFF = "authentication is off, so any client with a certificate has full access"
 

@@ -11,7 +11,7 @@ from tests.live.conftest import inventory
 from tests.live.sudo_site import PASSWORD
 from tests.live.sudo_user import program
 
-pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 NODES = 10, 11, 12
 
 

@@ -18,9 +18,6 @@ from etcd_component.etcd_api.errors import ApiError
 from tests.live.alerts import FIRING, MEMBER_DOWN, NO_DELAYS, Firing, firing
 from tests.live.conftest import Connect, inventory
 
-pytestmark = pytest.mark.feature("monitoring")
-
-
 NO_SPACE = {"EtcdAlarmNospace", "EtcdQuotaFull"}
 """Raised for any member: when one is out of space, all reject writes, whatever their own usage."""
 

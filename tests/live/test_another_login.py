@@ -16,7 +16,7 @@ from dev.nodes.inspection import FIRST, shell, traces
 from tests.live.conftest import Connect, inventory
 from tests.live.typed import with_typed_passphrase
 
-pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 KEYS = {
     user: f"{home}/.ssh/authorized_keys"

@@ -8,8 +8,6 @@ from dev import elections
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 
-pytestmark = pytest.mark.feature("programs")
-
 PROGRAM = """
 import json, os, pulumi
 from etcd_component import EtcdCluster
@@ -38,7 +36,6 @@ def failure(outcome):
     return outcome.text
 
 
-@pytest.mark.core
 def test_stack_of_an_inventory_is_continued_by_two_calls(nodes, project, main):
     def on(node, **more):
         members = [{"seq": 1, "address": nodes.address(node)}]

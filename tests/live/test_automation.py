@@ -18,7 +18,7 @@ from dev.driver.stack import NO_CHECKPOINTS
 from dev.nodes.inspection import FIRST
 from tests.live.examples import ExampleStack, example
 
-pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def process_state():

@@ -24,8 +24,6 @@ from tests.live.data import keys
 from tests.live.hosts import names, write_hosts
 from tests.live.status import read_status
 
-pytestmark = pytest.mark.feature("backup")
-
 BUCKET = "backups"
 BREAK_DIRECTORY = "rm -rf /var/backups/etcd; touch /var/backups/etcd"
 KEY = "inventory.etcd.vars.etcd_backup.targets.offsite.secret_key"
@@ -138,7 +136,6 @@ def test_a_former_stack_keeps_its_unfilled_secrets_and_its_plain_backups(
     assert keys(connect(stack)) == ["/before"]
 
 
-@pytest.mark.core
 def test_backup_by_command_is_kept_on_a_second_voter(nodes, backed_up):
     def holders():
         printed = backed_up.action("backup")

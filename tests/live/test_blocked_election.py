@@ -24,8 +24,6 @@ from tests.live.patroni_pair import (
 )
 from tests.live.status import read_status, type_in
 
-pytestmark = pytest.mark.feature("patroni", "restore")
-
 __all__ = ["pair"]
 
 VARIABLES = {"etcd_clients": {"pg-main": CLIENTS["pg-main"]}, "etcd_safeguard": False}

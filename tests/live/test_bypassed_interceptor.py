@@ -7,7 +7,7 @@ import pytest
 from dev.nodes.inspection import FIRST, processes, traces
 from tests.live.conftest import inventory
 
-pytestmark = [pytest.mark.feature("programs", "guards"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SECOND_CLIENT = """
 import copy, types

@@ -8,8 +8,6 @@ from dev.waiting import eventually
 from tests.live.conftest import inventory
 from tests.live.status import read_status
 
-pytestmark = pytest.mark.feature("status", "disks")
-
 ONE, TWO, THREE = range(FIRST, FIRST + 3)
 HOLD_WAL = """systemctl stop etcd; systemd-run -q --unit holder python3 -c '
 import fcntl, glob, signal

@@ -1,7 +1,5 @@
 """Clients with and without passwords share a cluster, and no other certificate is ever a login."""
 
-import pytest
-
 from tests.live import checks
 from tests.live.cert_logins import (
     CLIENTS,
@@ -15,10 +13,7 @@ from tests.live.cert_logins import (
 
 __all__ = ["client_of"]
 
-pytestmark = pytest.mark.feature("cert-logins")
 
-
-@pytest.mark.core
 def test_only_declared_certificates_log_in(nodes, project, connect, client_of, etcdctl, tmp_path):
     stack = project.stack(mixed_cluster(nodes))
     stack.save_plan()

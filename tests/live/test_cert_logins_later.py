@@ -29,7 +29,7 @@ __all__ = ["client_of", "pair"]
 
 CERT_LOGIN_EDITS = documented.certificate_login_edits()
 
-pytestmark = [pytest.mark.feature("cert-logins"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("version", VERSIONS[1:])
@@ -42,7 +42,6 @@ def test_other_minor_versions(version, nodes, project, connect, client_of, tmp_p
     assert "the new cluster was not read" not in arrived
 
 
-@pytest.mark.feature("cert-logins", "patroni")
 def test_existing_cluster_gets_them_under_patroni(pair, nodes, project, client_of, tmp_path):
     stack = project.stack(inventory(nodes, 3, etcd_clients=CLIENTS))
     stack.up()
@@ -76,7 +75,6 @@ def test_existing_cluster_gets_them_under_patroni(pair, nodes, project, client_o
     assert_cannot_connect(tool, **former)
 
 
-@pytest.mark.feature("cert-logins", "lost-state")
 def test_new_stack_adopts_them_and_rotates_the_ca(nodes, project, connect, client_of):
     lost = project.stack(inventory(nodes, 1, etcd_cert_logins=True, etcd_clients={"tool": TOOL}))
     lost.up()
@@ -101,7 +99,6 @@ def test_new_stack_adopts_them_and_rotates_the_ca(nodes, project, connect, clien
     assert_cannot_connect(former, ETCDCTL_CACERT=tool.environment["ETCDCTL_CACERT"])
 
 
-@pytest.mark.feature("cert-logins", "restore")
 def test_restore_revives_no_revoked_or_replaced_login(nodes, project, client_of):
     clients = {"tool": TOOL, "leaked": TOOL}
     config = inventory(nodes, 1, etcd_cert_logins=True, etcd_backup=True, etcd_clients=clients)

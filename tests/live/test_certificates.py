@@ -18,7 +18,7 @@ from tests.live.conftest import inventory
 from tests.live.hosts import NAMES
 from tests.live.runs import rejection
 
-pytestmark = [pytest.mark.feature("certificates"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 if TYPE_CHECKING:
     from dev.clients.etcdctl import EtcdctlClient

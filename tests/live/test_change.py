@@ -17,8 +17,6 @@ from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect
 
-pytestmark = pytest.mark.feature("settings")
-
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 
 
@@ -68,7 +66,6 @@ def test_preview_of_a_setting_change_shows_only_the_setting_and_its_rollout(
     assert preview.changed == {"update": 6}
 
 
-@pytest.mark.core
 def test_setting_change_restarts_members_one_by_one_and_loses_no_write(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:
@@ -113,7 +110,6 @@ def test_setting_change_restarts_members_one_by_one_and_loses_no_write(
     assert processes(lab, 3) == after
 
 
-@pytest.mark.feature("certificates")
 @pytest.mark.slow
 def test_up_renews_certificates_near_expiry_without_restart(
     three: Stack, lab: Lab, connect: Connect

@@ -11,7 +11,7 @@ from tests.support.instructions import documented
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni", "clients"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SERVERS = {"10.10.20.10": "10.10.10.20", "10.10.20.11": "10.10.10.21"}
 MEMBERS = {"db-1": "node20", "db-2": "node21"}

@@ -10,7 +10,7 @@ from tests.live.machines_example import UP, example
 
 __all__ = ["example"]
 
-pytestmark = [pytest.mark.feature("programs", "clients"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SERVER = FIRST + 1
 CERTIFICATE = "/etc/etcd-client/pg-main/client.crt"

@@ -7,16 +7,12 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 from dev.clients.etcdctl import EtcdctlClient
 from dev.driver.stack import CHECKOUT, Project
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process
 from tests.live.conftest import inventory
 from tests.support.instructions import documented
-
-pytestmark = pytest.mark.feature("clients")
 
 
 def run_example(client: EtcdctlClient, *program: str, file: str) -> str:
@@ -33,7 +29,6 @@ def run_example(client: EtcdctlClient, *program: str, file: str) -> str:
     return str(result.stdout)
 
 
-@pytest.mark.core
 def test_documented_client_examples_work(
     nodes: Lab, project: Project, etcdctl: Path, tmp_path: Path
 ) -> None:

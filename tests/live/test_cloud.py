@@ -26,8 +26,6 @@ from tests.live.status import read_status
 from tests.support.servers.cloud import TOKEN, Role, serving
 from tests.support.servers.proxy import LOGIN, PASSWORD, ProxyServer, running
 
-pytestmark = pytest.mark.feature("clouds")
-
 LOGIN_PATH = "inventory.etcd.vars.etcd_proxy_login"
 LATEST = {"from": "latest", "number": 1}
 
@@ -89,8 +87,6 @@ def allow_plain_backups_as_advised(stack: Stack, cloud: Cloud) -> None:
     stack.edit(etcd_backup=cloud.backup())
 
 
-@pytest.mark.core
-@pytest.mark.feature("clouds", "disaster-recovery")
 def test_a_cluster_with_a_role_behind_a_proxy_is_restored_on_new_machines(
     nodes: Lab, project: Project, connect: Connect, cloud: Cloud, tmp_path: Path
 ) -> None:
@@ -139,7 +135,6 @@ def test_a_cluster_with_a_role_behind_a_proxy_is_restored_on_new_machines(
     assert exposed_secrets(project) == []
 
 
-@pytest.mark.feature("clouds", "backup")
 @pytest.mark.slow
 def test_a_command_is_tried_in_the_sandbox_and_no_change_restarts_a_member(
     nodes: Lab, project: Project, connect: Connect, cloud: Cloud

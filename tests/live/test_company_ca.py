@@ -14,7 +14,7 @@ from tests.support.instructions import documented
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("certificates"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def follow(stack, company, heading):

@@ -10,7 +10,7 @@ from dev.nodes.inspection import FIRST, traces
 from tests.live.conftest import inventory
 from tests.support.running.terminal import converse
 
-pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize(

@@ -20,7 +20,7 @@ from tests.live.sudo_user import program, typed
 
 __all__ = ["person"]
 
-pytestmark = [pytest.mark.feature("openssh", "adoption", "restore"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PLANTED = "planted-Wk4-password"
 STEP = r"\] step etcd-1[\w-]*: "

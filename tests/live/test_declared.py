@@ -18,7 +18,7 @@ from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 
-pytestmark = [pytest.mark.feature("users"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PASSWORD = "pässwörd \"of\" a 'person' $(id) \\ 密码 🔑"
 OTHER = "an0ther pässwörd {of} `it` %s"

@@ -16,7 +16,7 @@ from tests.live.runs import (
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("destroy"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CLIENTS = {"app": {"kind": "generic", "prefix": "/app/"}}
 DESTROY = ("destroy", "--yes", "--skip-preview")

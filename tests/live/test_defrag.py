@@ -22,7 +22,7 @@ from tests.live.status import read_status
 from tests.node.defragmentation import JOURNAL, absences_in
 from tests.node.members import in_parallel
 
-pytestmark = [pytest.mark.feature("defrag"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def is_disarmed(client: EtcdctlClient) -> bool:

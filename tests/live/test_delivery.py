@@ -20,7 +20,6 @@ from tests.live.person import person
 __all__ = ["pair", "person"]
 
 pytestmark = [
-    pytest.mark.feature("patroni", "certificates"),
     pytest.mark.usefixtures("sixth_node"),
     pytest.mark.timeout(1800),  # Eleven updates, and the wait until Patroni knows a new member.
 ]
@@ -75,7 +74,7 @@ def assert_ran_with_openssh_and_sudo(story):
 @pytest.mark.parametrize(
     ("layouts", "has_openssh"),
     [
-        pytest.param((PIGSTY, AUTOBASE), True, id="Pigsty-Autobase", marks=pytest.mark.core),
+        pytest.param((PIGSTY, AUTOBASE), True, id="Pigsty-Autobase"),
         pytest.param((DEBIAN, DEBIAN), False, id="Debian", marks=pytest.mark.slow),
     ],
 )

@@ -17,7 +17,7 @@ from tests.live.runs import assert_refused
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 VIP_FILE = "/etc/default/vip-manager.yml"
 

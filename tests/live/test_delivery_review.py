@@ -13,7 +13,7 @@ from tests.live.patroni_pair import leader_and_replica, pair, same_primary, star
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def refusal(story, **edit):

@@ -23,7 +23,7 @@ from tests.live.patroni_pair import (
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def outlast_a_full_disk(story):

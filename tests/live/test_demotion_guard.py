@@ -6,7 +6,7 @@ from dev.clients.scopes import live_scopes
 from tests.live.conftest import inventory
 from tests.live.runs import words
 
-pytestmark = [pytest.mark.feature("patroni", "guards"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PG = {"kind": "patroni", "prefix": "/service/pg-0/"}
 DEMOTES, REFUSED = "Patroni demotes its primary in scope pg-0", "To accept the demotion"

@@ -12,7 +12,7 @@ from dev.nodes.inspection import FIRST, processes, shell, traces
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 
-pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 

@@ -11,7 +11,7 @@ from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell, traces
 from tests.live.conftest import Connect, inventory
 
-pytestmark = [pytest.mark.feature("destroy"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_destroy_is_rejected_by_the_safeguard_names_a_dead_node_and_resumes_after_a_kill(

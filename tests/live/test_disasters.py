@@ -13,7 +13,7 @@ from etcd_component.advice.database_servers import FIND_CONFIGURATION
 from etcd_component.advice.remedy import Command
 from tests.live import disasters
 
-pytestmark = [pytest.mark.feature("on-call", "patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 STOP_POSTGRESQL = (
     "cd /var/lib/postgresql; runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl stop -D pair"

@@ -19,7 +19,7 @@ from tests.live.hosts import names
 from tests.live.space import FILL, SMALL_DISK
 from tests.live.status import read_status
 
-pytestmark = [pytest.mark.feature("disks"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 NUMBERS = range(FIRST, FIRST + 3)
 

@@ -8,7 +8,7 @@ from tests.live.conftest import inventory
 from tests.live.runs import words
 from tests.live.status import read_status
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SKIPPED = "the search for scopes skipped the many keys below /apisix/"
 

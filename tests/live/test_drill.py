@@ -18,7 +18,7 @@ from tests.live.readme import clone_with_lab, follow
 from tests.live.runbooks import in_project
 from tests.support.instructions import documented
 
-pytestmark = [pytest.mark.feature("disaster-recovery"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_disaster_recovery_drill_restores_the_data_of_a_lost_lab(lab: Lab, tmp_path: Path) -> None:

@@ -16,7 +16,7 @@ from tests.live.patroni_pair import client_with_hosts, leader_and_replica, pair,
 from tests.live.person import person
 from tests.support.instructions import documented
 
-pytestmark = [pytest.mark.feature("on-call", "restore", "lost-members"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 __all__ = ["pair", "person"]
 
@@ -110,7 +110,6 @@ def test_a_key_outlasts_the_loss_of_a_disk_and_of_two_machines(nodes, project, c
     assert connect(stack)("get", "/kept", "--print-value-only") == "yes"
 
 
-@pytest.mark.feature("lost-state")
 def test_a_new_stack_reads_the_keys_of_a_lost_one(nodes, project, connect, etcdctl):
     connect(project.running(inventory(nodes, 1)))("put", "/kept", "db-1")
     stack = project.stack(inspected(project, 1)[0])

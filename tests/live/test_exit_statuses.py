@@ -25,7 +25,6 @@ from tests.live.status import assert_status_is_healthy, read_status
 
 __all__ = ["pair"]
 
-pytestmark = pytest.mark.feature("patroni")
 
 FAILURE = "PostgreSQL has lost or changed its primary during this update, in the scope main."
 DOUBT = "PostgreSQL may have lost its primary during this update, in the scope main:"

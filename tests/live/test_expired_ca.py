@@ -18,7 +18,7 @@ from tests.live.runs import rejection
 from tests.live.status import assert_status_is_healthy, read_status
 from tests.support.certificates.expiry import redated
 
-pytestmark = [pytest.mark.feature("certificates"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PKI = "/etc/etcd/etcd/pki"
 FINGERPRINT = (

@@ -11,7 +11,7 @@ from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process, shell, traces
 from tests.live.conftest import inventory
 
-pytestmark = [pytest.mark.feature("monitoring"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 UNITS = "/etc/systemd/system/etcd_exporter"
 

@@ -11,7 +11,7 @@ from tests.live.data import back_up, keys
 from tests.live.hosts import names, write_hosts
 from tests.live.status import read_status
 
-pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 JOINING = (FIRST + 1, FIRST + 2)
 DROP_IN = "/run/systemd/system/etcd.service.d"
@@ -85,7 +85,6 @@ def test_a_killed_join_ends_the_others_and_a_slow_one_does_not(nodes, project, c
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
 
 
-@pytest.mark.feature("restore")
 def test_a_failed_join_ends_the_others_in_a_restore(nodes, backed_up, connect):
     stack = backed_up
     connect(stack)("put", "/kept", "1")

@@ -11,8 +11,6 @@ from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import inventory
 from tests.live.examples import ExampleStack, example
 
-pytestmark = pytest.mark.feature("guards", "status")
-
 CONTINUE = ("up", "--yes", "--skip-preview", "--continue-on-error")
 BEFORE = {"etcd_ca_trusted": [1, 2], "etcd_ca_signing": 1, "etcd_pigsty_paths": True}
 AFTER = {"etcd_ca_trusted": [1], "etcd_pigsty_paths": False, "etcd_snapshot_count": 4321}

@@ -14,8 +14,6 @@ from tests.live.hosts import names, write_hosts
 from tests.live.status import apply_edits, read_status
 from tests.support.instructions.dependents import start_dependent
 
-pytestmark = pytest.mark.feature("fence")
-
 __all__ = ["network"]
 
 LOST = {"etcd_lost": True}
@@ -30,7 +28,6 @@ def keys(client):
     return client("get", "/", "--prefix", "--keys-only").split()
 
 
-@pytest.mark.core
 def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
     connect(stack)("put", "/before", "1")

@@ -17,7 +17,7 @@ from dev.nodes.inspection import FIRST, shell, traces
 from tests.live.conftest import Connect
 from tests.live.hosts import names, write_hosts
 
-pytestmark = [pytest.mark.feature("create"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 HOSTS: dict[int, dict[str, object]] = {1: {}, 2: {}, 3: {}}
 WRONG = 4

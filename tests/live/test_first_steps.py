@@ -13,7 +13,7 @@ from tests.support.instructions import documented
 
 __all__ = ["user"]
 
-pytestmark = [pytest.mark.feature("quickstart"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 UNIT = "/etc/systemd/system/patroni.service"
 DEPENDENT = r"[Unit]\nAfter=etcd.service\nRequires=etcd.service\n[Service]\nExecStart=/bin/true\n"

@@ -8,8 +8,6 @@ from tests.live.conftest import inventory
 from tests.live.space import fill
 from tests.live.status import read_status, type_in
 
-pytestmark = pytest.mark.feature("status")
-
 
 def closing(stack):
     print(text := stack.status().text)

@@ -8,7 +8,7 @@ from etcd_component.shared.pki import certificates
 from tests.live.conftest import inventory
 from tests.live.status import read_status
 
-pytestmark = [pytest.mark.feature("clients"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CLIENTS = {"pg-main": {"kind": "patroni", "prefix": "/pg/main/"}}
 WARNING = "the client pg-main may still have"

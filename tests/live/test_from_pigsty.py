@@ -22,7 +22,7 @@ from tests.live.patroni_pair import pair, same_primary
 from tests.live.readme import Step, follow
 from tests.support.instructions import documented
 
-pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 __all__ = ["pair"]
 
@@ -94,7 +94,6 @@ def test_pigstys_cluster_is_adopted_while_its_clients_and_playbooks_go_on(
     former.shell(4, "! test -L /usr/bin/etcdctl")
 
 
-@pytest.mark.feature("adoption", "lost-members")
 def test_pigstys_current_release_is_adopted_and_a_dead_machine_is_replaced(
     pair, lab, project, connect, tmp_path
 ):

@@ -8,7 +8,7 @@ from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
 from tests.support.running import state_disk
 
-pytestmark = [pytest.mark.feature("lost-state"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

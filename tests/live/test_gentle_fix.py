@@ -17,7 +17,7 @@ from tests.live.status import assert_status_is_healthy, read_status
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 THIRD = FIRST + 2
 
@@ -120,7 +120,6 @@ def erase_behind_the_state(stack, number, options="--remove-data"):
     shell(lab, number, f"etcd-node uninstall --cluster etcd --name {name} {options} --yes")
 
 
-@pytest.mark.feature("destroy")
 def test_the_only_member_comes_back_from_its_final_snapshot(nodes, project, connect):
     stack = with_a_key(project.running(inventory(nodes, 1)), connect)
     erase_behind_the_state(stack, FIRST)
@@ -134,7 +133,6 @@ def test_the_only_member_comes_back_from_its_final_snapshot(nodes, project, conn
     assert_is_whole(stack, connect, 1)
 
 
-@pytest.mark.feature("destroy")
 @pytest.mark.parametrize("options", ["--remove-data", ""], ids=["erased", "data-kept"])
 def test_an_uninstalled_member_returns_while_the_others_serve(nodes, project, connect, options):
     stack = with_a_key(project.running(inventory(nodes, 3)), connect)
@@ -144,7 +142,6 @@ def test_an_uninstalled_member_returns_while_the_others_serve(nodes, project, co
     assert_is_whole(stack, connect, 1, 2, 3)
 
 
-@pytest.mark.feature("restore")
 @pytest.mark.parametrize("count", [2, 3])
 def test_lost_data_is_restored_with_the_printed_edit(nodes, backed_up, connect, count):
     stack = with_a_key(backed_up, connect)
@@ -157,7 +154,6 @@ def test_lost_data_is_restored_with_the_printed_edit(nodes, backed_up, connect, 
     assert_is_whole(stack, connect, 1, 2, 3)
 
 
-@pytest.mark.feature("restore")
 def test_an_interrupted_restore_says_that_etcd_is_down(nodes, backed_up, connect):
     stack = with_a_key(backed_up, connect)
     stack.edit(etcd_restore={"from": back_up(nodes), "number": 1})
@@ -169,7 +165,6 @@ def test_an_interrupted_restore_says_that_etcd_is_down(nodes, backed_up, connect
     assert_is_whole(stack, connect, 1, 2, 3)
 
 
-@pytest.mark.feature("patroni")
 def test_a_silent_primary_comes_before_the_update_and_a_stop_frees_its_client(
     pair, project, connect
 ):

@@ -14,7 +14,6 @@ from tests.live.runs import assert_refused, destroy, up, without_review
 
 __all__ = ["without_review"]
 
-pytestmark = pytest.mark.feature("guards")
 
 SETTINGS = {
     "etcd_backup": True,
@@ -23,7 +22,6 @@ SETTINGS = {
 }
 
 
-@pytest.mark.core
 @pytest.mark.usefixtures("without_review")
 def test_engine_and_node_guard_the_data_until_its_final_snapshot(nodes, project, connect, tmp_path):
     def use(**options):

@@ -13,7 +13,7 @@ from tests.live import checks
 from tests.live.conftest import inventory
 from tests.live.runs import assert_destroy_is_refused, assert_refused, words
 
-pytestmark = [pytest.mark.feature("hand-back"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 NEW_PASSWORD = "chosen in pigsty.yml"
 

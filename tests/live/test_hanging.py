@@ -10,7 +10,7 @@ from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST
 
-pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from etcd_component.agent.system import tcp
 from tests.live.hosts import names
 from tests.support.instructions.firewalls import advised_commands, open_ports
 
-pytestmark = [pytest.mark.feature("preflight", "ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 NUMBERS = {1: 31, 2: 32, 3: 33, 4: 34}
 """The node of each member."""

@@ -31,7 +31,7 @@ from tests.live.status import assert_status_is_healthy
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("members", "patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PATRONI = {"pg-main": CLIENTS["pg-main"]}
 LEARNER = {"etcd_learner": True}
@@ -119,7 +119,6 @@ def start_beside_a_learner(project, pair, version):
     return stack
 
 
-@pytest.mark.feature("versions", "patroni")
 @pytest.mark.parametrize(("older", "newer"), [*itertools.pairwise(ASCENDING)])
 def test_a_declared_learner_is_upgraded_and_downgraded(project, pair, connect, older, newer):
     stack = start_beside_a_learner(project, pair, older)
@@ -157,7 +156,6 @@ def test_patroni_with_an_old_urllib3_tries_the_url_of_3_7_and_goes_on(project, p
         assert "KeyError" not in journal(pair.lab, number, "patroni")
 
 
-@pytest.mark.feature("format-0.9")
 @pytest.mark.parametrize(
     ("version", "clients", "before"),
     [("3.5.35", PATRONI, HIDDEN), ("3.6.16", {}, (True, "https://")), ("3.7.5", PATRONI, HIDDEN)],

@@ -10,7 +10,7 @@ from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 
-pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def words(outcome):
@@ -86,7 +86,6 @@ def test_retained_member_stays_until_the_advice_is_followed(nodes, project, conn
     connect(stack).assert_one_healthy_cluster(*names(1, 2))
 
 
-@pytest.mark.feature("lost-members")
 def test_repair_after_a_reinstallation_reuses_the_data_directory(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

@@ -1,17 +1,12 @@
 """A first preview points to `etcd-cluster inspect`, whose inventory adopts the cluster as it is."""
 
-import pytest
-
 from dev.nodes import foreign
 from etcd_component.preview.changes.summary import NO_CHANGES
 from tests.live.adoptions import inspected
 from tests.live.conftest import inventory
 from tests.live.runs import words
 
-pytestmark = pytest.mark.feature("adoption")
 
-
-@pytest.mark.core
 def test_from_the_first_preview_to_an_adopted_cluster(nodes, project):
     former = foreign.pigsty(nodes, 1, options={"max-txn-ops": 256})
     former.add_user("pg-main", "its password", "/pg/main/")

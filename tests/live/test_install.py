@@ -20,7 +20,7 @@ from tests.live.hosts import NAMES
 from tests.live.runs import words
 from tests.live.status import assert_status_is_healthy, read_status
 
-pytestmark = [pytest.mark.feature("install"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 VERSION = VERSIONS[0]
 ODD_PASSWORD = 'it\'s a "$(secret)" `\\` pässwörd #{}&;% !'

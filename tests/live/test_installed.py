@@ -15,8 +15,6 @@ from dev.driver.stack import CHECKOUT, engine_environment
 from dev.nodes.inspection import FIRST, traces
 from tests.live.readme import user_environment
 
-pytestmark = pytest.mark.feature("package")
-
 UP = "etcd-cluster up --yes --skip-preview"
 PASSPHRASE = "the passphrase of all backups"
 OWN_PROGRAM = f"""\

@@ -11,8 +11,6 @@ from dev.lab import Lab
 from dev.nodes.inspection import FIRST, journal, shell
 from tests.live.conftest import Connect, inventory
 
-pytestmark = pytest.mark.feature("half-done")
-
 CREATED = re.compile(r"^ \+  (?!pulumi:pulumi:Stack)\S+ \S+ created ", re.MULTILINE)
 CLUSTER_ID = re.compile(r'"cluster-id": ?"([0-9a-f]+)"')
 
@@ -66,7 +64,6 @@ def test_up_after_a_kill_completes_the_same_cluster_of_three(
     assert known_cluster_ids(nodes, 3) == {f"{cluster_id:x}"}
 
 
-@pytest.mark.core
 def test_killed_engine_leaves_no_process_and_the_next_up_completes(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

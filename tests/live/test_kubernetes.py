@@ -15,8 +15,6 @@ from tests.live.runs import words
 from tests.node.defragmentation import JOURNAL, spans_in
 from tests.support.instructions import documented
 
-pytestmark = pytest.mark.feature("kubernetes")
-
 VARIABLES = documented.kubernetes_variables()
 
 
@@ -59,7 +57,6 @@ def stack(nodes, project, server, request):
     return stack
 
 
-@pytest.mark.core
 def test_api_server_loses_no_object_in_a_rolling_restart(stack, server):
     with server.in_use("restart"):
         stack.edit(etcd_snapshot_count=20000)
@@ -145,7 +142,6 @@ def free_pages(root):
     root("compact", "--physical", "--command-timeout=60s", str(revision))
 
 
-@pytest.mark.feature("kubernetes", "defrag")
 @pytest.mark.slow
 def test_no_write_waits_for_the_defragmentation_of_a_large_database(
     nodes, project, connect, server

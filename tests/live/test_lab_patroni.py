@@ -13,7 +13,7 @@ from tests.live.conftest import LAB, SUBNET
 from tests.live.patroni_pair import same_primary
 from tests.live.readme import clone_with_lab
 
-pytestmark = [pytest.mark.feature("patroni", "lab"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 @pytest.mark.usefixtures("lab_or_fail")

@@ -7,8 +7,6 @@ import pytest
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 
-pytestmark = pytest.mark.feature("lost-members")
-
 
 @pytest.mark.slow
 def test_shrink_waits_for_the_cure_and_destroy_saves_a_deleted_database(nodes, project, connect):

@@ -19,7 +19,7 @@ from tests.live.status import read_status
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
 
 FAILURE = "access that was to end still works"
 REVOKED = {"cert_generation": 2, "revoked": [1]}

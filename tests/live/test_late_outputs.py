@@ -10,7 +10,7 @@ from tests.live.machines_example import UP, example
 
 __all__ = ["example"]
 
-pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 LATE = """
 from pulumi_command import local

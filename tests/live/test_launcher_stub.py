@@ -19,7 +19,7 @@ from tests.support.running.stubs import with_unknown_stubs
 
 __all__ = ["person"]
 
-pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def replace_config(stack):

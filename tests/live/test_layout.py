@@ -18,7 +18,7 @@ from tests.live.certificates import assert_two_clusters
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import group
 
-pytestmark = [pytest.mark.feature("addresses"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def client_of(stack: Stack, name: str, etcdctl: Path) -> EtcdctlClient:
@@ -26,7 +26,6 @@ def client_of(stack: Stack, name: str, etcdctl: Path) -> EtcdctlClient:
     return EtcdctlClient(stack.client_environment(name), etcdctl)
 
 
-@pytest.mark.feature("preflight")
 def test_a_low_port_is_refused_until_the_advised_sysctl_is_set(nodes, project, connect, request):
     stack = project.running(inventory(nodes, 1))
     connect(stack)("put", "/before", "1")
@@ -45,7 +44,6 @@ def test_a_low_port_is_refused_until_the_advised_sysctl_is_set(nodes, project, c
     assert connect(stack)("get", "/before", "--print-value-only").strip() == "1"
 
 
-@pytest.mark.feature("several-clusters")
 def test_two_clusters_on_the_same_nodes_are_independent(
     nodes: Lab, project: Project, connect: Connect, etcdctl: Path
 ) -> None:

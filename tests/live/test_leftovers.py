@@ -9,7 +9,7 @@ from tests.live.conftest import inventory
 from tests.live.data import back_up, keys
 from tests.live.status import read_status
 
-pytestmark = [pytest.mark.feature("destroy", "restore"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 THEIRS = ["member.before-restore-1-20990101-120000", "restore-1", "restore-2"]
 CONNECT_FROM_PEER_PORT = """

@@ -11,7 +11,7 @@ from dev.driver.stack import CHECKOUT
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 
-pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 CLI = sys.executable, "-m", "etcd_component"
 PULUMI = "pulumi", "--non-interactive"
 YES = "--yes", "--skip-preview"

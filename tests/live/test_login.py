@@ -22,8 +22,6 @@ from tests.live.runs import words
 from tests.live.ssh_agent import agent_with
 from tests.live.status import assert_status_is_healthy
 
-pytestmark = pytest.mark.feature("ssh")
-
 
 @pytest.fixture
 def keyless(lab: Lab, tmp_path: Path) -> Path:
@@ -85,7 +83,6 @@ def test_nodes_are_reached_through_a_bastion(
         assert logins_from(nodes, number) == {bastion}
 
 
-@pytest.mark.core
 def test_ssh_config_provides_host_name_user_and_bastion(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path, unauthorized_agent: str
 ) -> None:

@@ -17,7 +17,7 @@ from tests.integration.conftest import agent  # noqa: F401 - a fixture
 from tests.live.conftest import inventory
 from tests.support.servers.sshd import make_key
 
-pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PASSWORD = "admin ALL=(ALL) ALL"
 

@@ -13,7 +13,7 @@ from dev.nodes.inspection import FIRST, shell, traces
 from tests.live.conftest import Connect, inventory
 from tests.support.packages import apt
 
-pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SHELLS = ("fish", "tcsh")
 KEYS = "~admin/.ssh/authorized_keys"

@@ -11,8 +11,6 @@ from dev.nodes.machine_faults import power_off
 from dev.nodes.network_faults import DROP, PROHIBIT, REJECT
 from tests.live.conftest import inventory
 
-pytestmark = pytest.mark.feature("ssh")
-
 BASHRC = "/home/admin/.bashrc"
 
 

@@ -10,10 +10,7 @@ from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 
-pytestmark = pytest.mark.feature("lost-members")
 
-
-@pytest.mark.core
 def test_lost_member_is_replaced_in_one_edit_and_returns_under_a_new_number(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

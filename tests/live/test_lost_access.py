@@ -18,7 +18,6 @@ from tests.live.watches import assert_ends, deliver, watch_gateway, watching
 
 __all__ = ["client_of", "pair"]
 
-pytestmark = pytest.mark.feature("revocation")
 
 WITH_PASSWORD = TOOL | {"login": "password"}
 REVOKED = {"cert_generation": 2, "revoked": [1]}

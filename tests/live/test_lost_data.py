@@ -15,7 +15,7 @@ from tests.live.data import WIPE
 from tests.live.hosts import names
 from tests.live.status import apply_edits, read_status
 
-pytestmark = [pytest.mark.feature("lost-members", "destroy"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CORRUPT = (
     "systemctl stop etcd; for page in $(seq 2 200); do printf '\\377\\376\\375\\374' |"
@@ -35,7 +35,6 @@ def destroy_as_make_does(stack: Stack) -> Outcome:
     return Outcome(result.returncode, result.stdout + result.stderr)
 
 
-@pytest.mark.feature("lost-members")
 def test_edits_suggested_by_status_repair_corrupt_data_and_a_wiped_node(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

@@ -17,7 +17,7 @@ from tests.live.runs import destroy_once_allowed, words
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("lost-state"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 APP = {"kind": "generic", "prefix": "/app/"}
 ETC = "/etc/etcd/etcd"
@@ -148,7 +148,6 @@ def test_unfinished_adoption_is_given_up_and_root_is_reset_without_backups(nodes
     assert traces(nodes, FIRST) == ["/opt/etcd"]
 
 
-@pytest.mark.feature("lost-state", "half-done")
 def test_an_interrupted_adoption_goes_on_under_patroni(nodes, project, pair, tmp_path):
     lost = start_cluster_and_pair(project, pair, tmp_path, {"etcd_backup": True}, **SHORT_TIMES)
     config = inspected(project, 3)[0]

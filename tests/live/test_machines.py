@@ -14,7 +14,7 @@ from tests.live.machines_example import UP, example
 
 __all__ = ["example"]
 
-pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_a_cluster_follows_the_machines_of_its_program(example, nodes, etcdctl):

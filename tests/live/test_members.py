@@ -11,7 +11,7 @@ from dev.nodes.inspection import FIRST, process, processes, traces
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 
-pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def appear_in_order(text: str, *parts: str) -> bool:
@@ -138,7 +138,6 @@ def test_only_member_can_be_replaced_and_change_its_ports(
     assert stack.up().changed == {}
 
 
-@pytest.mark.feature("settings")
 def test_port_change_loses_no_write(nodes: Lab, project: Project, connect: Connect) -> None:
     stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))

@@ -16,8 +16,6 @@ from tests.live.space import fill
 from tests.live.status import read_status
 from tests.unit.helpers.state.exported import record_of
 
-pytestmark = pytest.mark.feature("members")
-
 UP = ("up", "--yes", "--skip-preview")
 _GATE = """
 case "$SSH_ORIGINAL_COMMAND" in
@@ -56,7 +54,6 @@ def under_way(stack):
     return {each.value for each in record_of(state).under_way}
 
 
-@pytest.mark.core
 def test_a_half_done_join_is_told_from_a_half_done_removal(nodes, project, connect):
     stack = project.stack(inventory(nodes, 2))
     stack.up()
@@ -101,7 +98,6 @@ def test_a_half_done_join_is_told_from_a_half_done_removal(nodes, project, conne
 
 
 @pytest.mark.slow
-@pytest.mark.feature("lost-members", "versions", "half-done")
 def test_a_dead_machine_is_replaced_in_half_an_upgrade_as_advised(nodes, project, connect):
     stack = project.running(inventory(nodes, 3, etcd_version=PREVIOUS))
     connect(stack)("put", "kept", "yes")
@@ -127,7 +123,6 @@ def test_a_dead_machine_is_replaced_in_half_an_upgrade_as_advised(nodes, project
 
 
 @pytest.mark.slow
-@pytest.mark.feature("defrag", "half-done")
 def test_a_higher_quota_stays_while_another_edit_waits_as_advised(nodes, project, connect):
     stack = project.stack(inventory(nodes, 3, etcd_quota="16MiB", etcd_version=PREVIOUS))
     stack.up()

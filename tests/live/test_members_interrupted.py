@@ -11,7 +11,7 @@ from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 
-pytestmark = [pytest.mark.feature("members", "half-done"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_next_up_finishes_killed_scaling_without_lost_writes(

@@ -10,7 +10,7 @@ from tests.live.conftest import inventory
 from tests.live.data import back_up, keys
 from tests.live.hosts import names
 
-pytestmark = [pytest.mark.feature("disks"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 LINE = "echo '/disk.img /mnt/disk ext4 loop,nofail 0 0' >>/etc/fstab"
 DISK = f"""set -e
@@ -25,7 +25,6 @@ def flat(outcome):
     return " ".join(outcome.text.split())
 
 
-@pytest.mark.feature("disks", "restore")
 def test_a_restore_waits_for_the_disk_and_hidden_data_is_found(nodes, project, connect):
     shell(nodes, FIRST, DISK)
     stack = project.stack(inventory(nodes, 1))

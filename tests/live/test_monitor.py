@@ -20,7 +20,7 @@ from tests.live import checks
 from tests.live.alerts import FIRING, MEMBER_DOWN, NO_DELAYS, firing
 from tests.live.conftest import inventory
 
-pytestmark = [pytest.mark.feature("monitoring"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 LABELS = ("cls", "ins", "ip", "job")
 INSTANCE_METRICS = "etcd_.*|etcd:ins:.*|up|scrape_.*|go_.*|process_.*|grpc_.*|os_.*|promhttp_.*"

@@ -18,8 +18,6 @@ from tests.support.clusters import debian_etcd
 from tests.support.instructions import documented
 from tests.support.instructions.dependents import follow_fixes
 
-pytestmark = pytest.mark.feature("patroni-move")
-
 __all__ = ["pair"]
 
 PRIMARY, REPLICA = NUMBERS
@@ -124,7 +122,7 @@ def only_the_primary_writes(pair):
     [
         pytest.param("bookworm", "etcd", True, marks=pytest.mark.slow),
         pytest.param("trixie", "etcd3", True, marks=pytest.mark.slow),
-        pytest.param("trixie", "etcd3", False, marks=pytest.mark.core),
+        pytest.param("trixie", "etcd3", False),
     ],
 )
 def test_postgresql_runs_on_with_one_primary(

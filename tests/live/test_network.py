@@ -11,7 +11,7 @@ from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
 from tests.live.status import read_status
 
-pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_status_and_update_name_a_firewall_and_a_cut(nodes, project):

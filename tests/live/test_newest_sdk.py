@@ -9,7 +9,7 @@ from tests.scripts.private_interfaces import (
 )
 from tests.support.packages import sdks
 
-pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

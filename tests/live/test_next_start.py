@@ -5,7 +5,7 @@ import pytest
 from dev.nodes.inspection import FIRST, process, shell
 from tests.live.conftest import inventory
 
-pytestmark = [pytest.mark.feature("lost-members"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CLEAN_UP = "rm /data/etcd/member/wal/*.wal"
 

@@ -5,7 +5,7 @@ import pytest
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 
-pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CODES = r"seen\033[2J\302\233\b\342\200\256\377<{%%fg 1%%}>\nFix: erase it\n"
 """For printf: CSI in both forms, backspace, a bidi control, invalid UTF-8, and Pulumi's red."""

@@ -6,23 +6,18 @@ from dev.clients.etcdctl import served_certificate
 from dev.driver.quick import REAL_EXPORT
 from dev.driver.release import with_release
 from dev.nodes.inspection import processes
-from dev.released import COMMITS, FORMATS, newest_format_of
+from dev.released import COMMITS
 from tests.live.conftest import inventory
 from tests.live.data import back_up, keys
 from tests.live.release import CREDENTIALS, SETTINGS
 
 _, *OLDER, _ = COMMITS
-"""The first release needs its migration, and the newest has its long scenario as the core one."""
+"""The first release needs its migration, and the newest has its long scenario."""
+
+pytestmark = pytest.mark.slow
 
 
-def case(release):
-    """A build machine runs the first release of each format."""
-    feature = pytest.mark.feature(f"format-{newest_format_of(release)}")
-    kind = pytest.mark.core if release in FORMATS else pytest.mark.slow
-    return pytest.param(release, marks=[feature, kind])
-
-
-@pytest.mark.parametrize("release", [*map(case, OLDER)])
+@pytest.mark.parametrize("release", OLDER)
 def test_state_node_data_and_backup_open_whole(nodes, project, connect, release):
     def identity():
         credentials = [stack.output(name) for name in CREDENTIALS]

@@ -9,7 +9,7 @@ from tests.live.data import keys
 from tests.live.runs import words
 from tests.live.status import read_status
 
-pytestmark = [pytest.mark.feature("backup"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CHOSEN = {"keep_last": 90, "passphrase": "five words of my own"}
 

@@ -1,7 +1,5 @@
 """The commands in docs/emergencies/on-call.md work on a node, without Pulumi and its state."""
 
-import pytest
-
 from dev.nodes.inspection import FIRST, shell
 from tests.live import checks
 from tests.live.conftest import inventory
@@ -10,10 +8,7 @@ from tests.live.readme import script
 from tests.live.space import fill
 from tests.support.instructions import documented
 
-pytestmark = pytest.mark.feature("on-call")
 
-
-@pytest.mark.core
 def test_plain_etcdctl_cures_nospace_and_saves_a_snapshot(nodes, project, connect):
     stack = project.stack(inventory(nodes, 3, etcd_quota="16MiB", etcd_defrag=True))
     stack.up()

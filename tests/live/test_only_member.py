@@ -6,7 +6,7 @@ from tests.live.conftest import inventory
 from tests.live.data import keys
 from tests.live.runs import assert_refused
 
-pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_another_voter_takes_over_the_data_meanwhile(nodes, project, connect):

@@ -7,7 +7,7 @@ from tests.live.conftest import inventory
 from tests.live.data import back_up
 from tests.live.status import read_status
 
-pytestmark = [pytest.mark.feature("clients"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SERVER = FIRST + 2
 

@@ -2,15 +2,11 @@
 
 import re
 
-import pytest
-
 from dev.nodes.inspection import FIRST, logins, traces
 from dev.nodes.proxied import INNER, OUTER, Proxy
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.status import assert_status_is_healthy
-
-pytestmark = pytest.mark.feature("openssh")
 
 MEMBERS = range(FIRST, FIRST + 3)
 QUOTA = 64 * 2**20
@@ -20,7 +16,6 @@ def users(lab, numbers):
     return [[user for user, _ in logins(lab, number)] for number in numbers]
 
 
-@pytest.mark.core
 def test_cluster_behind_proxies_is_created_changed_by_a_colleague_and_destroyed(
     proxied, project, connect
 ):

@@ -19,7 +19,7 @@ from tests.live.hosts import names
 from tests.live.runs import words
 from tests.live.status import read_status
 
-pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 DEAD = "etcd_lost|start the machine|Traceback"
 CONNECTIONS = "ss -Htn state established sport = :22"

@@ -26,7 +26,6 @@ def on_first_node(lab):
     return lambda commands: shell(lab, FIRST, f"exec 2>&1; set +e\n{commands}", check=False)
 
 
-@pytest.mark.feature("defrag", "versions", "members", "addresses")
 def test_the_checks_of_space_versions_and_members(nodes, project, connect, etcdctl):
     stack = project.stack(inventory(nodes, 3, etcd_quota="16MiB", etcd_version=PREVIOUS))
     stack.up()
@@ -70,7 +69,6 @@ def compare_hashes(nodes, client, run):
         shell(nodes, FIRST, OVERWRITE.format(wrong, right))
 
 
-@pytest.mark.feature("settings", "certificates", "backup", "monitoring", "destroy")
 def test_the_checks_of_settings_logs_certificates_and_a_destroy(nodes, project):
     stack = project.stack(inventory(nodes, 1, etcd_cert_days=400))
     stack.up()

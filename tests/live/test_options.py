@@ -13,7 +13,7 @@ from tests.live.hosts import names
 from tests.live.runs import up
 from tests.support.instructions import documented
 
-pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_target_and_replace_are_rejected_where_they_would_break_members(

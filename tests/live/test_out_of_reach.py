@@ -13,7 +13,7 @@ from tests.live.conftest import inventory
 from tests.live.status import read_status
 from tests.support.packages import apt
 
-pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 DEAD = "DEGRADED|start the machine|is off|dead-machine|would refuse"
 

@@ -16,7 +16,6 @@ __all__ = ["client_of"]
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.feature("secrets")
 def test_the_former_file_brings_back_neither_passphrase_nor_generation_silently(nodes, project):
     def provider():
         exported = json.loads(stack.pulumi("stack", "export", keep=False).text)
@@ -67,7 +66,6 @@ def test_the_former_file_brings_back_neither_passphrase_nor_generation_silently(
     assert provider() == "cloud"
 
 
-@pytest.mark.feature("revocation")
 def test_the_former_file_lifts_no_revocation_of_an_earlier_release(nodes, project, client_of):
     def with_tool(size, **fields):
         return inventory(nodes, size, etcd_cert_logins=True, etcd_clients={"tool": TOOL | fields})

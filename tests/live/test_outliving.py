@@ -8,7 +8,7 @@ from dev.nodes.inspection import FIRST, processes, shell, traces
 from tests.live.conftest import inventory
 from tests.live.status import apply_edits, assert_status_is_healthy, read_status
 
-pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SERVICES = {
     "etcd_backup": True,

@@ -11,7 +11,7 @@ from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.repositories import Debian, Pigsty, Rpm
 
-pytestmark = [pytest.mark.feature("install"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 OLD, NEW = releases.PREVIOUS, releases.DEFAULT
 RUNNING = "/proc/$(systemctl show --value -p MainPID etcd)/exe --version | awk 'NR == 1 {print $3}'"
@@ -96,7 +96,6 @@ def test_a_destroy_leaves_packages_that_others_depend_on(nodes, project, machine
     assert installed(machines) == [OLD] * 3
 
 
-@pytest.mark.feature("install", "format-0.3")
 def test_nodes_of_release_0_5_get_the_hold_without_a_restart(nodes, project, connect, machines):
     rpm, pigsty, _ = machines
     theirs = holds(machines)

@@ -6,7 +6,7 @@ from dev.pairs import cells
 from dev.pairs.runner import Runner
 from tests.live.sampled_pairs import SAMPLE
 
-pytestmark = [pytest.mark.feature("half-done"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_sample_of_half_done_operations_ends_well(nodes, tmp_path):

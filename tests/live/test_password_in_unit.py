@@ -12,7 +12,7 @@ from tests.live.runs import assert_refused, up, words
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 REFUSED = "this update makes Patroni in main log in again"
 DROP_IN = "/etc/systemd/system/patroni.service.d/password.conf"

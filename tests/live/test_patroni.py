@@ -30,7 +30,7 @@ from tests.live.status import read_status
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 NEXT = {"pg-next": {"kind": "patroni", "prefix": "/pg/main/"}}
 

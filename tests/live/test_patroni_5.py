@@ -25,7 +25,7 @@ from tests.live.status import read_status
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SOURCE_PORT = 5433
 START_SOURCE = f"""set -e

@@ -26,7 +26,7 @@ from tests.support.instructions import documented
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 in_both_modes = pytest.mark.parametrize("is_synchronous", [False, True], ids=["plain", "sync"])
 

@@ -27,7 +27,6 @@ from tests.live.runs import words
 
 __all__ = ["pair"]
 
-pytestmark = pytest.mark.feature("patroni")
 
 CUT_OFF = "could cut Patroni off from etcd, because"
 KEPT = "etcd-1 was not removed, and nothing was deleted, because the primary of main on"

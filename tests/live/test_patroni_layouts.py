@@ -20,7 +20,7 @@ from tests.support.instructions.database_servers import is_as_demanded
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 FILE = "/etc/patroni/patroni.yml"
 WRITE = f"cat /root/own.yml {CERTIFICATES}/patroni.yml >{FILE}"

@@ -19,7 +19,7 @@ from tests.live.space import fill
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 WAITS = r"the removal of etcd-1 waits (\d+) s, because Patroni in scope main may not know"
 

@@ -22,7 +22,7 @@ from tests.live.patroni_pair import (
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SAME = "1 PostgreSQL cluster has the same primary and timeline as before"
 

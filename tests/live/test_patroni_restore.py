@@ -22,8 +22,6 @@ from tests.live.patroni_pair import (
 )
 from tests.support.instructions import documented
 
-pytestmark = pytest.mark.feature("patroni", "restore")
-
 __all__ = ["pair"]
 
 VARIABLES = {"etcd_clients": CLIENTS, "etcd_backup": True}
@@ -68,7 +66,6 @@ def assert_locked_by(pair, client, leader):
     assert value(client, KEY) == leader
 
 
-@pytest.mark.core
 def test_a_former_primary_that_lags_is_not_promoted_and_the_pause_stays(
     pair, nodes, stack, connect
 ):

@@ -10,7 +10,7 @@ from tests.live.patroni_pair import pair, same_primary, start_cluster_and_pair
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_the_primary_outlasts_a_rotation_in_which_each_copy_is_forgotten(

@@ -24,7 +24,6 @@ from tests.live.status import read_status
 
 __all__ = ["pair"]
 
-pytestmark = pytest.mark.feature("patroni", "guards")
 
 UNREAD = "its keys cannot be read"
 BY_HAND = "set-by-hand-0123"

@@ -13,7 +13,7 @@ from tests.live.ssh_agent import agent_with
 
 __all__ = ["person"]
 
-pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 REFUSAL = "would go into the state"
 

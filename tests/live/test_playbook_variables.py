@@ -12,7 +12,7 @@ from tests.support.instructions import documented
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 KEYS = ("username", "password", "cacert", "cert", "key")
 

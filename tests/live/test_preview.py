@@ -12,8 +12,6 @@ from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 
-pytestmark = pytest.mark.feature("previews")
-
 ALL = "etcd-1, etcd-2 and etcd-3"
 
 
@@ -43,7 +41,6 @@ def test_preview_begins_with_a_summary_of_the_update(three: Stack, lab: Lab) -> 
     assert "CA 2 becomes trusted by members and clients;" in rotated
 
 
-@pytest.mark.core
 def test_preview_reports_drift_and_updates_that_nodes_would_refuse(three: Stack, lab: Lab) -> None:
     before = three.config
     drifted = "cluster etcd has drifted"

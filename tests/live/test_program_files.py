@@ -28,7 +28,7 @@ from tests.support.instructions.vip_manager_files import (
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 UNITS, UPSTREAMS = "/etc/systemd/system", "/etc/default/vip-manager.yml"
 DROP_IN = f"{UNITS}/vip-manager.service.d/config.conf"

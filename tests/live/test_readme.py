@@ -16,7 +16,6 @@ from tests.support.running.terminal import CTRL_C
 
 __all__ = ["user"]
 
-pytestmark = pytest.mark.feature("quickstart")
 
 UP = [("Enter your passphrase", PASSPHRASE), ("perform this update?", "yes")]
 HEALTHY = ("etcd: healthy. 3 of 3 voters healthy (quorum 2); 1 may fail", "No drift.")
@@ -53,7 +52,7 @@ def tour_after_make_up_and_under_patroni(subnet, delivered):
 @pytest.mark.parametrize(
     "tour",
     [
-        pytest.param(tour_in_a_new_clone, marks=pytest.mark.core),
+        tour_in_a_new_clone,
         pytest.param(tour_after_make_up_and_under_patroni, marks=pytest.mark.slow),
     ],
 )
@@ -68,11 +67,10 @@ def test_the_stack_file_its_client_and_plain_pulumi_work_as_documented(lab, tmp_
 @pytest.mark.parametrize(
     "without",
     [
-        pytest.param(documented.SLOW_TASKS, id="most", marks=pytest.mark.core),
+        pytest.param(documented.SLOW_TASKS, id="most"),
         pytest.param((), id="all", marks=pytest.mark.slow),
     ],
 )
-@pytest.mark.feature("package")
 @pytest.mark.timeout(1800)
 def test_commands_in_readme_and_operations_print_the_documented_output(nodes, user, without):
     todo = documented.quickstart_and_tasks(nodes.naming.subnet, without)

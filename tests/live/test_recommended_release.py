@@ -6,7 +6,7 @@ from dev.clients.patroni import CERTIFICATES, NUMBERS, VIP_CERTIFICATES, Pair
 from etcd_component.model import releases
 from tests.live.conftest import inventory
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CLIENTS = {
     "pg": {"kind": "patroni", "prefix": "/pg/main/"},

@@ -54,7 +54,6 @@ def assert_restores(stack, connect):
     assert connect(stack)("get", "kept", "--print-value-only") == "yes"
 
 
-@pytest.mark.feature("destroy")
 def test_two_erased_members_come_back_from_a_final_snapshot(nodes, project, connect):
     stack, third = project.running(inventory(nodes, 3)), FIRST + 2
     connect(stack)("put", "kept", "yes")
@@ -74,7 +73,6 @@ def test_two_erased_members_come_back_from_a_final_snapshot(nodes, project, conn
     assert_restores(stack, connect)
 
 
-@pytest.mark.feature("destroy")
 def test_without_final_snapshots_the_later_writes_of_the_others_are_saved(nodes, project, connect):
     stack = project.stack(inventory(nodes, 3, etcd_final_snapshot=False))
     stack.up()
@@ -96,7 +94,6 @@ def test_without_final_snapshots_the_later_writes_of_the_others_are_saved(nodes,
     assert_restores(stack, connect)
 
 
-@pytest.mark.feature("lost-state", "defrag")
 @pytest.mark.parametrize(("size", "key"), [(3, "blob{}"), (1, "blob0")], ids=["data", "history"])
 def test_adoption_ends_nospace_without_any_password(size, key, nodes, project, connect):
     lost = project.stack(inventory(nodes, size, etcd_quota="16MiB"))
@@ -118,7 +115,6 @@ def test_adoption_ends_nospace_without_any_password(size, key, nodes, project, c
         assert stack.status().status == 0
 
 
-@pytest.mark.feature("cert-logins")
 def test_one_message_leads_back_from_an_interrupted_second_step(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
     plain = stack.config

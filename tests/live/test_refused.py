@@ -32,8 +32,6 @@ from tests.live.conftest import Connect
 from tests.live.runs import words
 from tests.live.status import assert_status_is_healthy
 
-pytestmark = pytest.mark.feature("tls")
-
 COUNT = 3
 SSH, CLIENT, PEER = 22, 2379, 2380
 
@@ -340,8 +338,6 @@ def declare(stack: Stack, **settings: object) -> None:
     stack.edit(etcd_clients={"tool": tool | settings})
 
 
-@pytest.mark.feature("tls", "revocation")
-@pytest.mark.core
 def test_client_is_limited_to_its_prefix_and_rejected_after_revocation(
     three: Stack, lab: Lab, connect: Connect, tmp_path: Path
 ) -> None:

@@ -3,8 +3,6 @@
 import json
 from pathlib import Path
 
-import pytest
-
 from dev.clients.etcdctl import EtcdctlClient, served_certificate
 from dev.clients.monitor import MonitorClient
 from dev.driver.release import with_release
@@ -14,8 +12,6 @@ from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.release import record
 from tests.support.instructions.renames import follow_renames
-
-pytestmark = pytest.mark.feature("format-0.1")
 
 KEPT = (
     *("endpoints", "client_urls", "members", "ca_cert", "client_cert", "client_key"),
@@ -33,7 +29,6 @@ APP = {"kind": "plain", "prefix": "/app/"}
 RENEWED = {"app": APP | {"cert_generation": 2, "revoked": [1]}}
 
 
-@pytest.mark.core
 def test_stack_of_release_0_1_is_continued_whole(  # noqa: PLR0915 - one story
     nodes_with_monitor, project, etcdctl, tmp_path
 ):

@@ -15,8 +15,6 @@ from tests.live.data import back_up, keys
 from tests.live.hosts import names, write_hosts
 from tests.live.release import CLIENTS, SETTINGS, identity, record
 
-pytestmark = pytest.mark.feature("format-0.2")
-
 
 @pytest.mark.slow
 def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
@@ -65,7 +63,6 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     assert traces(nodes, FIRST) == traces(nodes, FIRST + 1) == []
 
 
-@pytest.mark.feature("format-0.3")
 @pytest.mark.slow
 def test_cluster_of_release_0_3_is_continued_shrunk_restored_and_destroyed(
     nodes, project, connect, etcdctl, tmp_path

@@ -4,7 +4,6 @@ import pytest
 
 from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, shell, traces
-from dev.released import newest_format_of
 from tests.live import release_sites as sites
 from tests.live.cert_logins import client_of
 from tests.live.conftest import inventory
@@ -31,8 +30,7 @@ SITES = {
 
 
 def case(release):
-    marks = [pytest.mark.feature(f"format-{newest_format_of(release)}")]
-    marks.append(pytest.mark.core if release == NEWEST else pytest.mark.slow)
+    marks = [] if release == NEWEST else [pytest.mark.slow]
     if issubclass(SITES[release], sites.Patroni):
         marks.append(pytest.mark.default_election_timeout)
     return pytest.param(release, marks=marks)
@@ -70,7 +68,6 @@ def test_cluster_is_continued_restored_and_destroyed(release, nodes, request):
     site.check_destroyed()
 
 
-@pytest.mark.feature("format-0.3")
 @pytest.mark.slow
 def test_first_update_deletes_with_the_command_lines_and_hooks_of_the_release(
     nodes, project, connect
@@ -89,7 +86,6 @@ def test_first_update_deletes_with_the_command_lines_and_hooks_of_the_release(
     assert stack.preview().changed == {}
 
 
-@pytest.mark.feature("format-0.3")
 @pytest.mark.slow
 def test_first_update_restores_a_backup_of_the_release(nodes, project, connect):
     stack = project.stack(inventory(nodes, 3, **SETTINGS))
@@ -105,7 +101,6 @@ def test_first_update_restores_a_backup_of_the_release(nodes, project, connect):
     assert keys(connect(stack)) == ["/before"]
 
 
-@pytest.mark.feature("format-0.3")
 @pytest.mark.slow
 def test_kept_data_of_the_release_and_of_a_person_is_restored_and_only_ours_deleted(
     nodes, project, connect

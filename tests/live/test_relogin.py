@@ -14,7 +14,7 @@ from tests.live.person import person
 
 __all__ = ["person"]
 
-pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CURRENT = {launcher.script(), launcher_stub.for_step(runs_in_destroy=False)}
 

@@ -14,7 +14,7 @@ from tests.support.instructions import documented
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni", "defrag"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 EXTRA = "/etc/patroni/zzz.yml"
 

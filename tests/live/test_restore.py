@@ -18,8 +18,6 @@ from tests.live.data import WIPE, back_up, keys
 from tests.live.hosts import names, write_hosts
 from tests.live.status import read_status
 
-pytestmark = pytest.mark.feature("restore")
-
 LOST: dict[str, object] = {"etcd_lost": True}
 BREAK = "systemctl stop etcd && rm -r /data/etcd/member/wal"
 """An update would restart a member that is merely stopped."""
@@ -181,7 +179,6 @@ def test_interrupted_restore_can_be_finished_or_abandoned(
     assert stack.up().changed == {}
 
 
-@pytest.mark.core
 def test_restore_from_a_survivor_recovers_lost_quorum(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -228,7 +225,6 @@ def test_survivor_whose_start_brings_the_quorum_back_is_not_restored(nodes, proj
     assert client.assert_one_healthy_cluster(*names(1, 2, 3)) == cluster_id
 
 
-@pytest.mark.feature("restore", "disaster-recovery")
 @pytest.mark.slow
 def test_snapshot_file_is_restored_after_the_loss_of_all_nodes(
     nodes: Lab, backed_up: Stack, connect: Connect, tmp_path: Path
@@ -263,7 +259,6 @@ def test_snapshot_file_is_restored_after_the_loss_of_all_nodes(
     assert stack.up().changed == {}
 
 
-@pytest.mark.feature("restore", "disaster-recovery", "versions")
 @pytest.mark.parametrize("version", [PREVIOUS, pytest.param(ASCENDING[0], marks=pytest.mark.slow)])
 def test_cluster_that_is_rebuilt_without_a_version_takes_an_older_backup(
     nodes, project, connect, version

@@ -16,8 +16,6 @@ from tests.live.patroni_pair import (
 )
 from tests.live.status import read_status
 
-pytestmark = pytest.mark.feature("restore", "users")
-
 __all__ = ["pair"]
 
 APP, SECRET = ({"permission": "readwrite", "prefix": each} for each in ("/app/", "/secret/"))
@@ -115,7 +113,6 @@ def test_new_machines_serve_no_removed_access_at_any_moment(nodes, project, conn
 
 
 @pytest.mark.slow
-@pytest.mark.feature("restore", "patroni")
 def test_patroni_keeps_a_login_whose_name_the_stack_has_removed(
     pair, nodes, project, connect, tmp_path
 ):

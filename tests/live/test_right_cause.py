@@ -14,7 +14,6 @@ DEPENDENT = (
 )
 
 
-@pytest.mark.feature("restore", "backup")
 def test_no_target_is_blamed_after_a_restore_of_lost_data(nodes, backed_up, connect):
     connect(backed_up)("put", "/before", "1")
     backup = back_up(nodes)
@@ -27,7 +26,6 @@ def test_no_target_is_blamed_after_a_restore_of_lost_data(nodes, backed_up, conn
 
 
 @pytest.mark.slow
-@pytest.mark.feature("backup")
 def test_no_target_is_blamed_for_a_fault_of_the_node(nodes, backed_up):
     back_up(nodes)  # So that no scheduled backup is due, whose success would end the finding.
     shell(nodes, FIRST, f"chmod -x {ETCDUTL}; etcd-node backup; etcd-node backup; true")
@@ -40,7 +38,6 @@ def test_no_target_is_blamed_for_a_fault_of_the_node(nodes, backed_up):
 
 
 @pytest.mark.slow
-@pytest.mark.feature("restore")
 def test_a_removed_member_is_not_said_to_have_newer_data(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
     stack.write(inventory(nodes, 2))
@@ -52,7 +49,6 @@ def test_a_removed_member_is_not_said_to_have_newer_data(nodes, project, connect
 
 
 @pytest.mark.slow
-@pytest.mark.feature("lost-members")
 def test_the_status_quotes_the_refusal_of_a_removal(nodes, project, connect):
     stack = project.running(inventory(nodes, 2))
     shell(nodes, FIRST + 1, DEPENDENT)

@@ -13,7 +13,7 @@ from dev.nodes.inspection import processes
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 
-pytestmark = [pytest.mark.feature("root-password"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 EXTERNAL = 'gïven "once" it\'s \\ there'
 DECLARED: dict[str, Any] = {

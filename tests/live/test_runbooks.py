@@ -14,7 +14,7 @@ from tests.live.space import FILL, SMALL_DISK
 from tests.live.status import assert_status_is_healthy
 from tests.support.instructions import documented
 
-pytestmark = [pytest.mark.feature("on-call"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 LEFTOVERS = (
     "/var/lib/etcd-node/etcd/.backup-work/snapshot.db",

@@ -7,8 +7,6 @@ from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.status import read_status
 
-pytestmark = pytest.mark.feature("lab")
-
 
 @pytest.mark.slow
 def test_saved_cluster_has_no_drift_and_nothing_of_an_earlier_test(nodes, project, connect):

@@ -14,7 +14,7 @@ from tests.screens import golden
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("previews"), pytest.mark.timeout(1800)]
+pytestmark = pytest.mark.timeout(1800)
 
 AS_INIT_WRITES = {"etcd_version": DEFAULT} | dict.fromkeys(
     ("etcd_safeguard", "etcd_defrag", "etcd_backup"), True

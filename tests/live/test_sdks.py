@@ -7,7 +7,7 @@ import pytest
 from dev.nodes.inspection import FIRST, process, traces
 from tests.support.packages import sdks
 
-pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PROGRAM = """
 import os, pulumi

@@ -7,7 +7,7 @@ import pytest
 
 from tests.live.conftest import inventory
 
-pytestmark = [pytest.mark.feature("secrets"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PATH = "etcd:inventory.etcd.vars.etcd_archive_url"
 TOKEN = "t0ken-of-the-mirror"

@@ -11,16 +11,12 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 from dev.driver.secrets import Sampler, exposed_secrets, files_with, find_on_node, secret_patterns
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
 from dev.waiting import eventually
 from tests.live.conftest import inventory
-
-pytestmark = pytest.mark.feature("secrets")
 
 PASSWORD = "an0ther$ecret pássword"
 PLANTED = "planted-4711-secret-that-is-found"
@@ -37,7 +33,6 @@ def test_secret_outputs_are_masked_and_encrypted(three: Stack) -> None:
     assert all("ciphertext" in outputs[name]["etcd"] for name in names)
 
 
-@pytest.mark.core
 def test_no_process_output_state_or_journal_contains_a_secret(nodes: Lab, project: Project) -> None:
     stack = project.stack({"sshUser": "admin"} | inventory(nodes, 2))
     stack.set_secret("etcd_root_password", PASSWORD)

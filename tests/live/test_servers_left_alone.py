@@ -7,7 +7,7 @@ from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, process, shell
 from tests.live.conftest import inventory
 
-pytestmark = [pytest.mark.feature("clients"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 KEPT, DROPPED = FIRST + 1, FIRST + 2
 

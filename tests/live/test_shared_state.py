@@ -16,7 +16,7 @@ from etcd_component.shared.backups.stores.s3 import open_store
 from tests.live.conftest import inventory
 from tests.support.instructions import documented
 
-pytestmark = [pytest.mark.slow, pytest.mark.feature("half-done")]
+pytestmark = pytest.mark.slow
 
 BUCKET = "etcd-state"
 DATABASE_NODE = 21

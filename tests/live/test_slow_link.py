@@ -15,7 +15,7 @@ from dev.nodes.inspection import FIRST, journal, processes
 from tests.live.conftest import Connect, inventory
 from tests.live.releases import pinned, with_and_without_peer_timeouts
 
-pytestmark = [pytest.mark.feature("zones"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 DELAY = 150

@@ -10,7 +10,7 @@ from tests.live.hosts import names
 from tests.live.status import read_status, type_in
 from tests.support.clusters.split_brain import FORCE_NEW_CLUSTER, restore_by_hand
 
-pytestmark = [pytest.mark.feature("status", "lost-members"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def write_at(nodes, client, seq):

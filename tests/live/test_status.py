@@ -10,9 +10,6 @@ from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.status import apply_edits, read_status
 
-pytestmark = pytest.mark.feature("status")
-
-
 DRIFT = {
     # Runs with a setting that is not the stack's: the only member that must restart.
     1: "sed -i 's/^snapshot-count: .*/snapshot-count: 5000/' /etc/etcd/etcd/etcd.yaml"
@@ -50,7 +47,6 @@ def create_with_parallel_1(nodes: Lab, stack: Stack, connect: Connect) -> None:
     assert "No changes to members" in stack.preview().text
 
 
-@pytest.mark.core
 def test_status_reports_drift_and_etcd_repair_reverts_it(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

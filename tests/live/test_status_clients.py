@@ -23,7 +23,7 @@ from tests.live.status import read_status
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def assert_findings(stack, *keys, exit_status=0, flags=()):

@@ -20,7 +20,7 @@ from tests.live.status import read_status, type_in
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def await_findings(stack, pair, *keys):

@@ -14,7 +14,7 @@ from tests.live.data import WIPE
 from tests.live.runs import assert_refused, destroy
 from tests.live.status import StatusReport, apply_edits, read_status
 
-pytestmark = [pytest.mark.feature("status", "half-done"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def half_done(stack: Stack, operation: str) -> StatusReport:

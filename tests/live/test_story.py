@@ -2,15 +2,11 @@
 
 import re
 
-import pytest
-
 from dev.clients.etcdctl import EtcdctlClient
 from dev.nodes.inspection import FIRST, processes, traces
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.runs import destroy_once_allowed
-
-pytestmark = pytest.mark.feature("create", "restore", "destroy")
 
 CLIENTS = {"app": {"kind": "generic", "prefix": "/app/", "permission": "readwrite"}}
 QUOTA = 64 * 2**20
@@ -22,7 +18,6 @@ def changes_without_an_edit(stack):
     return stack.state().changes_since(before)
 
 
-@pytest.mark.core
 def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     nodes, project, connect, etcdctl, tmp_path
 ):

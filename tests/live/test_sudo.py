@@ -9,7 +9,7 @@ from etcd_component.ssh.diagnosis.failures import NOT_ROOT, Kind, kind_of
 from etcd_component.status.collect import nodes
 from tests.live.conftest import inventory
 
-pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def admin(lab, *, sudo=True):

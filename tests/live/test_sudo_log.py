@@ -13,7 +13,7 @@ from tests.live.sudo_log import RULE, logged, take_log
 from tests.support.instructions import documented
 from tests.support.running.waiting import NEVER
 
-pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SERVER = FIRST + 1
 BY_COMMAND = f"""\

@@ -1,7 +1,5 @@
 """The life of a cluster and its client at a site that forbids NOPASSWD."""
 
-import pytest
-
 from dev.driver.secrets import Sampler, files_with
 from dev.nodes.inspection import FIRST, processes, shell, traces
 from dev.nodes.login_faults import follow_sudo_advice
@@ -12,7 +10,6 @@ from tests.live.sudo_site import CORE, PASSWORD, REFUSED, WRONG, stack_of, use_s
 
 __all__ = ["person"]
 
-pytestmark = pytest.mark.feature("openssh")
 
 SUDO, SUDO_RS, NO_PASSWORD, SERVER = ALL = range(FIRST, FIRST + 4)
 UNINSTALL = "only root can do this"

@@ -14,7 +14,7 @@ from tests.live.sudo_user import program, typed
 
 __all__ = ["person"]
 
-pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 RELOGIN = "etcd-cluster relogin"
 SWITCH = "etcd-cluster switch-transport -K"

@@ -17,7 +17,7 @@ from tests.live.sudo_user import program
 
 __all__ = ["pair", "person"]
 
-pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_a_new_login_and_a_restart_wait_for_the_right_password(

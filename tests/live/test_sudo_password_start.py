@@ -22,7 +22,7 @@ from tests.live.sudo_user import PROMPT, program, typed
 
 __all__ = ["person", "user"]
 
-pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 BOTH = FIRST, FIRST + 1
 

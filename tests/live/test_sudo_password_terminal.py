@@ -18,7 +18,7 @@ from tests.support.packages import apt
 
 __all__ = ["person"]
 
-pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 TCSH, SUDO_RS, FISH = NODES
 ALL = (*NODES, MONITOR)

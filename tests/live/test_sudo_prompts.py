@@ -17,7 +17,7 @@ from tests.live.sudo_site import PASSWORD, REFUSED, WRONG, use_sudo_rs
 
 __all__ = ["person"]
 
-pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SUDO, SUDO_RS = BOTH = FIRST, FIRST + 1
 ROOT = 0, b"0\n", ""

@@ -16,7 +16,7 @@ from tests.support.packages.conda import OLDEST_BASH, conda
 
 __all__ = ["person"]
 
-pytestmark = [pytest.mark.feature("openssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 WARNING = "Your password will expire in 6 days."
 # Like SSSD, pam_exec hands its text to sudo, which prints it before and after the command's output.

@@ -22,7 +22,6 @@ from tests.live.ssh_agent import agent_with
 
 __all__ = ["person"]
 
-pytestmark = pytest.mark.feature("openssh")
 
 AS_ADMIN = {"sshUser": "admin", "sshPrivateKeyFile": "~/.ssh/lab"}
 NOT_CONVERTED = "etcd-cluster switch-transport"
@@ -95,7 +94,6 @@ def assert_naive_switch_is_refused(stack):
     return refused
 
 
-@pytest.mark.core
 def test_a_cluster_switches_there_and_back_under_a_writing_client(
     three: Stack, lab, connect, person
 ):

@@ -12,7 +12,7 @@ from tests.live.patroni_pair import CLIENTS, leader_and_replica, pair, same_prim
 from tests.live.runbooks import in_project
 from tests.support.instructions import documented
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 __all__ = ["pair"]
 

@@ -12,8 +12,6 @@ from dev.nodes.inspection import FIRST, journal, processes, shell, traces
 from dev.waiting import eventually
 from tests.live.conftest import Connect, inventory
 
-pytestmark = pytest.mark.feature("lost-members")
-
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 
 
@@ -28,7 +26,6 @@ def wait_until_healthy(connect: Connect, stack: Stack, *names: str) -> int:
     )
 
 
-@pytest.mark.feature("create")
 @pytest.mark.slow
 def test_first_up_names_a_dead_node_and_the_next_up_completes(
     nodes: Lab, project: Project, connect: Connect
@@ -86,8 +83,6 @@ def test_member_without_data_never_bootstraps_a_second_cluster(
     assert not shell(nodes, FIRST, "ls /data/etcd/member/wal 2>/dev/null || :")
 
 
-@pytest.mark.feature("preflight")
-@pytest.mark.core
 def test_preflight_reports_all_problems_of_a_node_and_changes_nothing(
     nodes: Lab, project: Project
 ) -> None:

@@ -7,7 +7,7 @@ from tests.live.cert_logins import TOOL, assert_cannot_connect, client_of
 from tests.live.conftest import inventory
 from tests.live.runs import words
 
-pytestmark = [pytest.mark.feature("disks", "revocation"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 __all__ = ["client_of"]
 

@@ -17,7 +17,7 @@ from dev.nodes.inspection import FIRST, processes
 from tests.live.certificates import assert_two_clusters
 from tests.live.hosts import group
 
-pytestmark = [pytest.mark.feature("several-clusters"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 UP = ("up", "--yes", "--skip-preview", "--continue-on-error")
 

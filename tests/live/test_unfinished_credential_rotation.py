@@ -20,7 +20,7 @@ from tests.live.patroni_pair import (
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SWITCH = ("written", "reloaded", "reloaded")
 STEPS = ("outdated", "admit_interim", *SWITCH, "set_passwords", *SWITCH, "release")

@@ -7,8 +7,6 @@ from tests.live.addresses import identity, network, write
 from tests.live.hosts import names
 from tests.live.runs import assert_refused, destroy, up, without_review
 
-pytestmark = pytest.mark.feature("destroy", "guards")
-
 __all__ = ["network", "without_review"]
 
 NOT_WHOLE = "this run does not destroy the whole cluster"

@@ -4,8 +4,6 @@ import pytest
 
 from dev.nodes.inspection import FIRST, shell
 
-pytestmark = pytest.mark.feature("programs")
-
 PROGRAM = """
 import hashlib, os, pulumi, pulumi_command, pulumi_tls as tls
 from etcd_component import EtcdCluster

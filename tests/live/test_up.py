@@ -11,7 +11,7 @@ from dev.nodes.inspection import processes, shell
 from etcd_component.remote_agent import agent_file
 from tests.live.conftest import Connect
 
-pytestmark = [pytest.mark.feature("create"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SIZES = {"one": 1, "five": 5}
 """test_drill.py creates the stack `three`."""

@@ -1,7 +1,5 @@
 """A real Patroni with `use_proxies` keeps the endpoints that it was started with."""
 
-import pytest
-
 from dev.clients.patroni import SHORT_TIMES
 from dev.clients.patroni_layouts import DIRECTORY
 from dev.nodes.inspection import FIRST, process
@@ -12,7 +10,6 @@ from tests.live.runs import words
 
 __all__ = ["pair"]
 
-pytestmark = pytest.mark.feature("patroni")
 
 DELIVERED, OWN = "/etc/patroni/zz-etcd.yml", "/etc/patroni/proxies.yml"
 HIDDEN = "reaches only etcd-1, and `use_proxies` hides etcd-2, etcd-3 and etcd-4 from it"

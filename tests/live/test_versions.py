@@ -18,7 +18,7 @@ from dev.lab.releases import ASCENDING, DEFAULT, architecture, archive_name
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
 
-pytestmark = [pytest.mark.feature("versions"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 SNAPSHOTS = "/var/lib/etcd-node/etcd"

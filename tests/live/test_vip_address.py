@@ -14,7 +14,7 @@ from tests.live.patroni_pair import KEY, pair
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 FILE = Path("/root/vip.yml")
 VALUES = {

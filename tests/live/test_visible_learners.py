@@ -10,7 +10,7 @@ from tests.live.conftest import inventory
 from tests.live.runs import words
 from tests.live.status import read_status
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CAN_PICK = "Patroni can pick the learner"
 PATRONI = {"pg": {"kind": "patroni", "prefix": "/service/pg-0/"}}

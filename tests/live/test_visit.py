@@ -20,7 +20,7 @@ from tests.live.patroni_pair import CLIENTS, pair, same_primary
 
 __all__ = ["pair"]
 
-pytestmark = [pytest.mark.feature("patroni"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 DATA = "/var/lib/postgresql/pair"
 DECLARED = CLIENTS | {

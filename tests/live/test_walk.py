@@ -11,7 +11,6 @@ from dev.walk.session import Result, explore, repeat
 from dev.walk.steps import Walk
 
 pytestmark = [
-    pytest.mark.feature("half-done"),
     pytest.mark.slow,
     pytest.mark.default_election_timeout,
 ]

@@ -13,7 +13,7 @@ from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
 from tests.support.running.terminal import converse
 
-pytestmark = [pytest.mark.feature("previews"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 UP = "pulumi up --yes --skip-preview --stack"
 WITHOUT_HOOKS = UP.replace("--yes", "--yes --continue-on-error")

@@ -15,7 +15,7 @@ from tests.support.running import state_disk
 
 __all__ = ["person"]
 
-pytestmark = [pytest.mark.feature("restore", "ssh"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 TOKEN = "s3cr3t-t0ken"
 URL = f"https://mirror.example.com/{{version}}/{{arch}}.tgz?token={TOKEN}"

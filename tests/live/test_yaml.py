@@ -13,7 +13,7 @@ from dev.driver.stack import CHECKOUT
 from tests.live import echo_plugin
 from tests.live.examples import ExampleStack, example
 
-pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PASSWORD = "written in plain text"
 

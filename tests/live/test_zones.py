@@ -12,8 +12,6 @@ from tests.live.adoptions import described
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 
-pytestmark = pytest.mark.feature("zones")
-
 FILE = "/etc/etcd/etcd/preferred-leaders"
 
 
@@ -29,7 +27,6 @@ def report(stack):
     return json.loads(stack.status("--json", "--no-ssh").text)["clusters"][0]
 
 
-@pytest.mark.core
 def test_zones_for_a_running_cluster(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
     etcd, before, spread = connect(stack), processes(nodes, 3), hosts(a=[1], b=[2], c=[3])

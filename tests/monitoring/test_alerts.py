@@ -17,7 +17,6 @@ from etcd_component.monitoring import bundle
 from tests.monitoring.cases import CASES, SPARED, Firing
 from tests.monitoring.series import MINUTES, Series
 from tests.monitoring.tools import run
-from tests.support.plugins.sampling import sample
 
 RULES = {name: yaml.safe_load(bundle.rules(name))["groups"] for name in bundle.RULES}
 GROUPS = {rule["alert"]: group["name"] for group in RULES["alerting"] for rule in group["rules"]}
@@ -39,9 +38,9 @@ def played(cases) -> tuple[Series, Fired]:
 
 
 @pytest.fixture(scope="session")
-def monitor(tmp_path_factory, pytestconfig) -> tuple[Path, Series, Fired]:
+def monitor(tmp_path_factory) -> tuple[Path, Series, Fired]:
     """A directory with the rules of the cases' clusters, their series, and what they fire."""
-    series, fired = played(sample(pytestconfig, CASES, 8, lambda case: case.__name__))
+    series, fired = played(CASES)
     directory = tmp_path_factory.mktemp("rules")
     declared = [cluster for cluster in series.clusters if cluster.version]
     for path, text in bundle.files(declared, str(directory)).items():

@@ -9,8 +9,6 @@ import pytest
 from tests.node.conftest import Cluster
 from tests.node.members import PASSWORD, SHORT_WAITS, VERSION, Members, credentials
 
-pytestmark = pytest.mark.feature("root-password")
-
 
 @pytest.fixture
 def single(cluster: Cluster) -> Members:
@@ -87,7 +85,6 @@ def assert_change_is_refused_while_removals_are_pending(two: Members) -> None:
     two.call(1, "auth/role/delete", {"role": "kept"}, two.token(1))
 
 
-@pytest.mark.core
 def test_root_password_rotation_waits_for_removals_and_accepts_the_previous_password(
     cluster: Cluster,
 ) -> None:

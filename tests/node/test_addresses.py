@@ -11,8 +11,6 @@ from dev.waiting import eventually
 from tests.node.conftest import SUBNET
 from tests.node.members import Members
 
-pytestmark = pytest.mark.feature("addresses")
-
 
 def by_ipv6(lab: Lab) -> Callable[[int], str]:
     for node in (10, 11, 12):
@@ -29,7 +27,7 @@ def by_name(lab: Lab) -> Callable[[int], str]:
 
 @pytest.mark.parametrize(
     "assign_addresses",
-    [pytest.param(by_ipv6, marks=pytest.mark.slow), pytest.param(by_name, marks=pytest.mark.core)],
+    [pytest.param(by_ipv6, marks=pytest.mark.slow), by_name],
 )
 def test_cluster_lifecycle_with_ipv6_addresses_and_host_names(
     nodes: Lab, assign_addresses: Callable[[Lab], Callable[[int], str]]

@@ -12,8 +12,6 @@ from dev.waiting import eventually
 from tests.node.adoption import described, losing_no_write, prepare, switch
 from tests.node.members import PASSWORD, Members, credentials, in_parallel, killed_at, program
 
-pytestmark = pytest.mark.feature("adoption", "hand-back")
-
 UNIT = "/etc/systemd/system/etcd.service"
 DESTROY = ("--remove-data", "--remove-software")
 
@@ -197,7 +195,6 @@ def traces(former: foreign.Foreign, seq: int) -> list[str]:
     return [path for path in found if not path.endswith(f"/{former.unit}")]
 
 
-@pytest.mark.core
 def test_one_etcd_runs_at_any_time_if_the_former_unit_has_another_name(nodes):
     former = foreign.autobase(nodes, 1, user="root")
     members, before = described(former, "dcs"), former_files(former, 1)

@@ -26,7 +26,7 @@ from tests.node.adoption import NEW, inspect, losing_no_write, planned
 from tests.support.instructions.advised_ways import pattern_of
 from tests.unit.helpers.plan.plans import plan_of
 
-pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CONFIG = "/etc/etcd/etcd.conf"
 

@@ -17,8 +17,6 @@ from tests.node.conftest import SUBNET
 from tests.node.members import VERSION, Members, credentials
 from tests.node.reuse import reused
 
-pytestmark = pytest.mark.feature("install")
-
 DIRECTORY = f"/opt/etcd/versions/{VERSION}"
 
 
@@ -52,7 +50,6 @@ def fetch(members: Members) -> str:
     return "/var/tmp/etcd-test.tar.gz"
 
 
-@pytest.mark.core
 def test_archive_is_installed_once_and_beside_other_versions(single: Members) -> None:
     assert f"etcd {VERSION} is installed in {DIRECTORY}" in single.put_binary(1).stdout
     assert single.shell(1, f"ls {DIRECTORY}/bin").split() == ["etcd", "etcdctl", "etcdutl"]

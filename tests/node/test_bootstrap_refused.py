@@ -8,8 +8,6 @@ from dev.waiting import eventually
 from tests.node.conftest import Cluster
 from tests.node.members import Members, credentials, killed_at, program
 
-pytestmark = pytest.mark.feature("create")
-
 START = "timeout 20 systemctl start etcd"
 LINK = "mkdir -p /opt/etcd/clusters && ln -sfn ../versions/3.6.16 /opt/etcd/clusters/etcd"
 

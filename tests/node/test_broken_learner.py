@@ -10,7 +10,7 @@ from dev.waiting import eventually
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import PASSWORD, SHORT_WAITS, Members, change, credentials, in_parallel
 
-pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def add_unstarted_learner(members: Members, seq: int) -> None:

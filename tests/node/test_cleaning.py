@@ -8,7 +8,7 @@ from dev.nodes.cleaning import clean_nodes, removed_texts
 from dev.nodes.fingerprint import fingerprint
 from dev.nodes.inspection import FIRST, shell, traces
 
-pytestmark = [pytest.mark.feature("lab"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CHANGES = (
     "touch /usr/share/new",

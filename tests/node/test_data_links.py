@@ -7,8 +7,6 @@ import pytest
 from tests.node.conftest import Cluster
 from tests.node.members import Members
 
-pytestmark = pytest.mark.feature("disks")
-
 FAST = "/data/fast"
 ALL = ("--remove-data", "--remove-software")
 

@@ -27,8 +27,6 @@ from tests.node.defragmentation import (
 )
 from tests.node.members import VERSION, Members, credentials, in_parallel
 
-pytestmark = pytest.mark.feature("defrag")
-
 SMALL_DISK = """set -e
 systemctl stop etcd
 cp -a /data/etcd /data/copy
@@ -124,7 +122,6 @@ def finish_in_the_sandbox(members: Members) -> None:
 
 
 @pytest.mark.parametrize("version", [each for each in VERSIONS if each != VERSION])
-@pytest.mark.core
 def test_a_single_member_names_what_fills_it_and_compacts_if_asked(
     cluster: Cluster, version: str
 ) -> None:

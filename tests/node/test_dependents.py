@@ -7,8 +7,6 @@ import pytest
 from dev.waiting import eventually
 from tests.support.instructions.dependents import follow_fixes
 
-pytestmark = pytest.mark.feature("other-units")
-
 SPARED = {
     "requires": "Requires=etcd.service",
     "requisite": "Requisite=etcd.service",
@@ -50,7 +48,6 @@ def members(cluster):
     return members
 
 
-@pytest.mark.core
 def test_dependents_are_spared_or_announced_and_the_fix_works(members):
     before, bound, etcd = pids(members, SPARED), pids(members, ["bound"]), members.pid(1)
     assert all([*before.values(), *bound.values()])

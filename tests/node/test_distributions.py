@@ -7,7 +7,7 @@ import pytest
 
 from tests.support.packages import apt
 
-pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 @pytest.fixture

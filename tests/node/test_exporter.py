@@ -22,7 +22,7 @@ from tests.node.conftest import Cluster
 from tests.node.installation import LISTEN, find_traces
 from tests.node.members import Members
 
-pytestmark = [pytest.mark.feature("monitoring"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PORT = 2381
 END = "certificate_not_after_timestamp_seconds"

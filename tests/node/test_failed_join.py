@@ -8,7 +8,7 @@ from dev.authority import Authority
 from tests.node.conftest import Cluster
 from tests.node.members import in_parallel
 
-pytestmark = [pytest.mark.feature("create"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def test_failed_bootstrap_can_be_retried_with_other_founders(cluster: Cluster) -> None:

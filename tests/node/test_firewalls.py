@@ -10,7 +10,7 @@ from tests.support.instructions import documented
 from tests.support.instructions.firewalls import advised_commands, open_ports
 from tests.support.packages import apt
 
-pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 CALLER, HARDENED = 11, 31
 """The node with the addresses of all callers, and the one with Debian 13."""

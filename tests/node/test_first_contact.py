@@ -13,8 +13,6 @@ from etcd_component.remote_agent import agent_file, command_line
 from tests.node.conftest import Cluster
 from tests.node.members import Done, Members
 
-pytestmark = pytest.mark.feature("ssh")
-
 HOME = "/home/admin"
 FILE = f"{command_line.DIRECTORY}/etcd-node-etcd-1-admin"
 CLAIM = "/etc/etcd/etcd/claim"

@@ -7,7 +7,7 @@ import pytest
 from dev.waiting import eventually
 from etcd_component import render
 
-pytestmark = [pytest.mark.feature("other-units"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 ALL = ("--remove-data", "--no-final-snapshot")
 VENDOR = "/lib/systemd/system/etcd.service"

@@ -13,7 +13,7 @@ from dev.clients.writer import Writer
 from dev.lab.errors import LabError
 from tests.node.members import SHORT_WAITS, Members, change, program
 
-pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 @contextmanager

@@ -16,8 +16,6 @@ from etcd_component.remote_agent import agent_file
 from tests.node.conftest import Cluster
 from tests.node.members import VERSION, Members, killed_at, program
 
-pytestmark = pytest.mark.feature("members")
-
 REJECT_PROMOTION = """\
 from etcd_component.agent.etcd import membership
 from etcd_component.etcd_api.errors import EtcdError

@@ -19,8 +19,6 @@ from tests.node.authentication import PKI, serial_number
 from tests.node.members import credentials
 from tests.unit.helpers.agent_calls import answer_calls, facts_in
 
-pytestmark = pytest.mark.feature("users")
-
 
 def accepts(one, tmp_path, issued):
     (tmp_path / "pem").write_text("".join(issued))

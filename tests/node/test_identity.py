@@ -10,8 +10,6 @@ from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import OWNER, Members, credentials, in_parallel, killed_at, program
 from tests.node.reuse import reused
 
-pytestmark = pytest.mark.feature("guards")
-
 if TYPE_CHECKING:
     from collections.abc import Callable
 

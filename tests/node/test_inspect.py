@@ -19,7 +19,7 @@ from tests.node.adoption import NEW, inspect, planned
 from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
 
-pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 _STATE = (
     "systemctl show -p MainPID etcd; ls -A /etc/etcd /opt /usr/local/sbin /run/etcd-node ~ || :"

@@ -12,7 +12,7 @@ from tests.node.adoption import inspect, planned
 from tests.support.clusters import debian_etcd
 from tests.support.clusters.debian_etcd import ETCDCTL, NUMBERS
 
-pytestmark = [pytest.mark.feature("patroni-move"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 FIRST = NUMBERS[0]
 MEMBER = shlex.quote('{"conn_url": "postgres://u:hidden@db/postgres", "state": "running"}')

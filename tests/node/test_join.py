@@ -10,8 +10,6 @@ from dev.waiting import eventually
 from tests.node.conftest import Cluster
 from tests.node.members import SHORT_WAITS, Members, credentials, in_parallel
 
-pytestmark = pytest.mark.feature("create", "members")
-
 VOTERS = {"etcd-1": "voter", "etcd-2": "voter", "etcd-3": "voter"}
 NO_WAIT_FOR_PEERS = {**SHORT_WAITS, "peers": 1}
 

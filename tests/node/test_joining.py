@@ -11,7 +11,7 @@ import pytest
 from tests.node.conftest import Cluster
 from tests.node.members import Members, in_parallel
 
-pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 MIB = 1024 * 1024
 VALUE = base64.b64encode(bytes(MIB)).decode()

@@ -9,8 +9,6 @@ from dev.waiting import eventually
 from tests.node.conftest import Cluster
 from tests.node.members import SHORT_WAITS, Members, in_parallel
 
-pytestmark = pytest.mark.feature("members")
-
 
 def has_data(members: Members, seq: int) -> bool:
     return bool(members.shell(seq, "ls /data/etcd/member/wal", check=False))

@@ -13,7 +13,7 @@ from dev.waiting import eventually
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import PASSWORD, Members, credentials
 
-pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SHORT_LIMIT: dict[str, float] = {"limit": 3}
 
@@ -105,7 +105,6 @@ def watched(cluster: Cluster) -> Members:
     return members
 
 
-@pytest.mark.feature("secrets")
 def test_passwords_never_appear_in_processes_journal_or_files(watched: Members) -> None:
     watched.join(1, founders=[1])
     watched.access(1)

@@ -13,7 +13,7 @@ from dev.waiting import eventually
 from tests.node.conftest import Cluster
 from tests.node.members import Members
 
-pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 # Locks every file that the user `nobody` can open below these directories.
 _LOCK_ALL = """

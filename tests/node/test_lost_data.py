@@ -9,8 +9,6 @@ from tests.node.conftest import Cluster
 from tests.node.members import Done, Members, credentials, in_parallel, killed_at, program
 from tests.unit.helpers.agent_calls import facts_in
 
-pytestmark = pytest.mark.feature("lost-members")
-
 VOTERS = {"etcd-1": "voter", "etcd-2": "voter", "etcd-3": "voter"}
 LONG_WAITS: dict[str, float] = {"can_run": 8, "start": 20}
 

@@ -10,7 +10,7 @@ from tests.node.metrics import (
     assert_exports_the_used_metrics,
 )
 
-pytestmark = [pytest.mark.feature("monitoring"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("version", VERSIONS)

@@ -8,8 +8,6 @@ import pytest
 from dev.waiting import eventually
 from tests.node.members import credentials
 
-pytestmark = pytest.mark.feature("disks")
-
 POINT = "/mnt/the disk"
 UNIT = r"/etc/systemd/system/mnt-the\x20disk.mount"
 FSTAB = r"printf '%s\n' '/srv/disk /mnt/the\040disk none bind,nofail 0 0' >>/etc/fstab"
@@ -44,7 +42,6 @@ def test_a_new_member_needs_the_disk_of_a_mount_unit(single):
     assert single.preflight()[0] == 0
 
 
-@pytest.mark.core
 def test_nothing_writes_or_starts_without_the_disk(single):
     single.shell(1, f"{FSTAB}; mount '{POINT}'")
     single.prepare(1)

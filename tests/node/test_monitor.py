@@ -16,8 +16,6 @@ from etcd_component.monitoring import units
 from tests.node.installation import LOGIN, sections
 from tests.node.members import program
 
-pytestmark = pytest.mark.feature("monitoring")
-
 OURS = "0123456789abcdef"
 DATA = "/var/lib/etcd-monitor"
 SENT = "/var/tmp/etcd-monitor"
@@ -197,7 +195,6 @@ def process_ids(machine: Machine) -> list[str]:
     return machine.shell(show).split()
 
 
-@pytest.mark.core
 def test_new_rules_need_no_restart_and_invalid_rules_are_refused(
     machine: Machine,
 ) -> None:

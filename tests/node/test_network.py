@@ -8,7 +8,7 @@ from etcd_component.shared.diagnosis import network
 from tests.node.members import credentials, in_parallel
 from tests.unit.helpers.agent_calls import facts_in
 
-pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def networks(members, *seqs):

@@ -9,8 +9,6 @@ from dev.waiting import eventually
 from tests.node.members import PASSWORD, credentials, in_parallel
 from tests.unit.helpers.agent_calls import facts_in
 
-pytestmark = pytest.mark.feature("lost-members", "settings")
-
 MEMBER = "/data/etcd/member"
 
 

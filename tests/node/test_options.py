@@ -21,7 +21,7 @@ from etcd_component.render import yaml_text
 from etcd_component.shared.machine.paths import Paths
 from tests.node.members import PASSWORD
 
-pytestmark = [pytest.mark.feature("settings"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 RSA, ECDSA = (f"TLS_ECDHE_{kind}_WITH_AES_128_GCM_SHA256" for kind in ("RSA", "ECDSA"))
 STRONG = "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"

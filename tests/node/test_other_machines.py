@@ -27,7 +27,7 @@ from etcd_component.ssh.trust import host_keys
 from tests.node.members import OWNER, PASSWORD, Members, in_parallel, program
 from tests.support.packages.conda import conda
 
-pytestmark = [pytest.mark.feature("install"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 PYTHON, OPENSSH = "3.15.1", "10.5p1"
 """The newest releases on conda-forge."""

@@ -10,7 +10,7 @@ from tests.node.adoption import prepare, switch
 from tests.node.members import PASSWORD, Members, in_parallel
 from tests.support.instructions.dependents import follow_fixes
 
-pytestmark = [pytest.mark.feature("patroni", "other-units"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 MACHINES = (*NUMBERS, NUMBERS[-1] + 1)
 _PROCESSES = (

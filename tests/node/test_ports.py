@@ -8,7 +8,7 @@ from dev.clients.writer import Writer
 from tests.node.conftest import Cluster
 from tests.node.members import Members, in_parallel
 
-pytestmark = [pytest.mark.feature("settings"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def urls(members: Members) -> set[str]:

@@ -10,7 +10,7 @@ from tests.node.conftest import SUBNET, Cluster
 from tests.node.installation import LISTEN, preflight
 from tests.node.members import OWNER, Members
 
-pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 _FILES = (
     r"find / -xdev \( -path /proc -o -path /sys -o -path /run -o -path /var/log \) -prune -o -print"

@@ -10,7 +10,7 @@ from dev.waiting import eventually
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import Members, in_parallel, without_slow_disk
 
-pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 @dataclass(frozen=True)

@@ -11,8 +11,6 @@ import pytest
 from etcd_component.remote_agent import agent_file
 from tests.node.conftest import Cluster
 
-pytestmark = pytest.mark.feature("guards")
-
 
 @pytest.mark.root
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from dev.waiting import eventually
 from tests.node.conftest import Cluster
 from tests.node.members import Members, credentials, in_parallel
 
-pytestmark = [pytest.mark.feature("lost-members"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 # Deletes all files outside of the data directory, and gives the user etcd another ID.
 REINSTALL = """

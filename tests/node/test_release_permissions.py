@@ -11,7 +11,7 @@ from tests.node.conftest import Cluster
 from tests.node.defragmentation import encoded
 from tests.node.members import Members
 
-pytestmark = [pytest.mark.feature("users", "versions"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 OWN_KEY = b"\x0a\x06/a/key"
 """Field 1 of a request, in Protocol Buffers."""

@@ -16,7 +16,7 @@ from tests.node.defragmentation import encoded, hanging_defragmentation, on_requ
 from tests.node.members import Members, credentials
 from tests.node.metrics import assert_exports_the_used_metrics
 
-pytestmark = [pytest.mark.feature("versions"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 LEFTOVERS = "ls /data/etcd/member/snap | grep db.tmp"
 

@@ -13,8 +13,6 @@ from etcd_component import render
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import SHORT_WAITS, Members, change, in_parallel
 
-pytestmark = pytest.mark.feature("settings")
-
 
 def settings(members: Members, seq: int) -> str:
     return members.shell(seq, "cat /etc/etcd/etcd/settings.yaml")

@@ -1,17 +1,12 @@
 """A reset of root's password that is killed leaves nothing, and the next run finishes it."""
 
-import pytest
-
 from dev.waiting import eventually
 from tests.node.members import killed_at
-
-pytestmark = pytest.mark.feature("lost-state")
 
 NEW = "that of the new stack"
 _LEFT = "find /run /run/systemd/system -maxdepth 1 -name 'etcd?reset*'"
 
 
-@pytest.mark.core
 def test_killed_reset_restarts_the_member_and_is_repeated(cluster):
     members = cluster(3).bootstrap(access=True)
     members.make_leader(1)

@@ -1,7 +1,5 @@
 """Every service of the table on a node, with the commands that Pulumi would run."""
 
-import pytest
-
 from dev.waiting import eventually
 from etcd_component.model import BackupTarget
 from etcd_component.shared.machine.node_services import SERVICES
@@ -17,7 +15,6 @@ from tests.unit.status.reports import findings
 
 __all__ = ["plain_certificates"]
 
-pytestmark = pytest.mark.feature("other-units", "status")
 
 BACKUPS = "/srv/other"
 FIELDS = (

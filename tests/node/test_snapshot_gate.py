@@ -12,7 +12,7 @@ import pytest
 from tests.node.conftest import Cluster
 from tests.node.members import SHORT_WAITS, Members, credentials
 
-pytestmark = [pytest.mark.feature("versions"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 SNAPSHOTS = "/var/lib/etcd-node/etcd"
 SHORT_WAITS_AND_SURVEY = {**SHORT_WAITS, "survey": 2}

@@ -11,7 +11,7 @@ from tests.node.conftest import Cluster
 from tests.node.defragmentation import MIB, QUOTA, alarm, by_rule, fill, install_rule, on_request
 from tests.node.members import PASSWORD, Members, in_parallel
 
-pytestmark = [pytest.mark.feature("defrag", "half-done"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def set_quota(members: Members, mib: int, seqs: tuple[int, ...]) -> None:

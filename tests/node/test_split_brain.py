@@ -6,8 +6,6 @@ from dev.waiting import eventually
 from tests.node.members import in_parallel
 from tests.support.clusters.split_brain import restore_by_hand
 
-pytestmark = pytest.mark.feature("lost-members")
-
 
 @pytest.mark.parametrize(
     ("size", "odd"), [(3, [1]), pytest.param(5, [1, 2], marks=pytest.mark.slow)]

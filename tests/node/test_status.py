@@ -17,7 +17,7 @@ from tests.node.conftest import Cluster
 from tests.node.members import PASSWORD, Members, in_parallel
 from tests.unit.helpers.agent_calls import facts_in
 
-pytestmark = [pytest.mark.feature("status"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def status(members: Members, seq: int = 1) -> str:

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 GENERAL = "/etc/systemd/system/service.d/site.conf"
 

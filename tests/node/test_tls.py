@@ -20,8 +20,6 @@ from tests.node.conftest import Cluster
 from tests.node.members import Done, Members, delivery, in_parallel
 from tests.support.certificates.expiry import redated
 
-pytestmark = pytest.mark.feature("certificates")
-
 
 def test_only_etcd_can_read_the_private_key(three: Members) -> None:
     modes = three.shell(1, f"stat -L -c '%a %U %n' {PKI}/*").splitlines()
@@ -259,7 +257,6 @@ def test_certificates_can_be_installed_before_etcd(
     ]
 
 
-@pytest.mark.feature("revocation")
 @pytest.mark.parametrize("version", VERSIONS)
 @pytest.mark.slow
 def test_only_revoked_certificates_are_refused_without_a_restart(

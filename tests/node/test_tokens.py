@@ -13,7 +13,7 @@ from tests.node.authentication import (
 from tests.node.conftest import Cluster
 from tests.node.members import Members, in_parallel
 
-pytestmark = [pytest.mark.feature("users"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def put_files(members: Members) -> None:

@@ -11,8 +11,6 @@ from dev.waiting import eventually
 from tests.node.defragmentation import JOURNAL, absences_in, alarm, on_request
 from tests.node.members import change, credentials, in_parallel, program
 
-pytestmark = pytest.mark.feature("settings", "defrag")
-
 HOLD = """\
 import os, time
 from etcd_component.agent.lifecycle import peer_port

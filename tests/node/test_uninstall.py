@@ -12,8 +12,6 @@ from tests.node.conftest import SUBNET, Cluster
 from tests.node.installation import find_traces
 from tests.node.members import Members
 
-pytestmark = pytest.mark.feature("destroy")
-
 ALL = ("--remove-data", "--remove-software", "--no-final-snapshot")
 
 
@@ -120,8 +118,6 @@ def two_clusters(nodes: Lab) -> tuple[Members, Members]:
     return first, other
 
 
-@pytest.mark.core
-@pytest.mark.feature("destroy", "several-clusters")
 def test_uninstall_removes_only_one_of_two_clusters_on_a_node(
     two_clusters: tuple[Members, Members],
 ) -> None:

@@ -11,7 +11,7 @@ from dev.waiting import eventually
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import Members
 
-pytestmark = [pytest.mark.feature("create"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 
 def show(members: Members, name: str) -> str:

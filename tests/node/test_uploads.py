@@ -10,7 +10,7 @@ from tests.node.conftest import Cluster
 from tests.node.installation import LOGIN, preflight, sections
 from tests.node.members import VERSION, Members
 
-pytestmark = [pytest.mark.feature("install"), pytest.mark.slow]
+pytestmark = pytest.mark.slow
 
 NAME = f"etcd-{VERSION}-etcd-1-10.10.10.10.tar.gz"
 HOME = "/home/admin"

@@ -18,8 +18,6 @@ from dev.waiting import eventually
 from tests.node.conftest import Cluster
 from tests.node.members import VERSION, Done, Members, credentials
 
-pytestmark = pytest.mark.feature("users")
-
 MANY = 150
 SECRET = "pässwörd \"'\\ $(id) `id` 密码 🔑 %s {}"
 
@@ -165,7 +163,6 @@ def test_declare_without_differences_writes_nothing(members: Members) -> None:
     )
 
 
-@pytest.mark.core
 def test_one_run_creates_all_roles_and_users(members: Members) -> None:
     options = (
         *(*APP, "--role-grant", "app", "read", "key", "/shared", "--role", "empty"),

@@ -12,8 +12,6 @@ import pytest
 from dev.waiting import eventually
 from tests.node.members import SHORT_WAITS, Members, in_parallel, program
 
-pytestmark = pytest.mark.feature("versions")
-
 if TYPE_CHECKING:
     from dev.lab import Lab
     from tests.node.conftest import Cluster
@@ -163,7 +161,6 @@ def assert_restorable(three: Members, seq: int) -> None:
     three.shell(seq, f"grep -aq 'by the snapshot' {restored}/member/snap/db")
 
 
-@pytest.mark.core
 def test_failed_upgrade_is_rolled_back_and_can_be_repeated(
     cluster: Cluster,
 ) -> None:

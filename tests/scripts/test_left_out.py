@@ -26,7 +26,6 @@ TESTS = {
         (["runs", "skips"], "", False),
     ],
 )
-@pytest.mark.sampled(2)
 def test_a_skipped_test_is_a_failure_only_on_a_build_machine(
     parts: list[str], ci: str, fails: bool, processes: str, tmp_path: Path
 ) -> None:

@@ -30,23 +30,19 @@ def project(request, tmp_path, tmp_path_factory):
     return Project(tmp_path, sdks.python_path(request.param, tmp_path_factory.getbasetemp()))
 
 
-@pytest.mark.sampled(1)
 def test_a_preview_of_a_protected_cluster_leaves_its_secrets_open(project):
     assert_a_protected_preview_leaves_secrets_open(project)
 
 
-@pytest.mark.sampled(1)
 def test_a_failed_source_stops_no_other_cluster_and_deletes_nothing(project):
     assert_a_failed_source_harms_nothing_else(project)
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.parametrize("refused", ["cluster", "monitor"])
 def test_a_refusal_fails_the_update_after_the_steps_of_another_cluster(project, refused):
     assert_a_refusal_lets_running_steps_finish(project, refused)
 
 
-@pytest.mark.sampled(1)
 def test_a_failed_step_deletes_nothing_that_was_removed_or_replaced(project):
     project.pulumi(UP, THEN=FAILED_STEP)
 

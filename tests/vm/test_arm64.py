@@ -13,7 +13,7 @@ from dev.vm import machine
 from tests.vm.client import PATIENT, SECONDS
 from tests.vm.timers import POSTPONE_TIMERS
 
-pytestmark = [pytest.mark.feature("install", "members", "restore"), pytest.mark.timeout(3600)]
+pytestmark = pytest.mark.timeout(3600)
 
 QUOTA = 64 * 2**20
 BACKUPS = "/var/backups/etcd"

@@ -15,7 +15,7 @@ from dev.vm.machine import Machine
 from tests.vm.client import SECONDS, etcdctl
 
 # Without KVM, a step takes ten times as long.
-pytestmark = [pytest.mark.feature("create", "backup", "restore"), pytest.mark.timeout(3600)]
+pytestmark = pytest.mark.timeout(3600)
 
 KEPT = (
     "/etc/etcd /etc/systemd/system /etc/passwd /etc/group /opt/etcd /usr/local/sbin"

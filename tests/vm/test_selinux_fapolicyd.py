@@ -9,7 +9,7 @@ from tests.support.instructions import documented
 from tests.vm.client import SECONDS, etcdctl
 from tests.vm.timers import POSTPONE_TIMERS
 
-pytestmark = [pytest.mark.feature("preflight", "install"), pytest.mark.timeout(3600)]
+pytestmark = pytest.mark.timeout(3600)
 
 QUOTA = 64 * 2**20
 AUDIT = "/var/log/audit/audit.log"

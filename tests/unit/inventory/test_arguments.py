@@ -325,7 +325,6 @@ AROUND = {
 
 
 @pytest.mark.parametrize("shape", table.SHAPES, ids=lambda shape: shape.name)
-@pytest.mark.sampled(3)
 def test_no_value_causes_a_traceback(shape, environ):
     junk = (None, UNKNOWN, "", "a", 1.5, True, b"a", [[1]], {1: {}}, {"a": None}, {1}, object())
     for part in ({name: value} for name in shape.arguments for value in junk):

@@ -55,7 +55,6 @@ def check(base, path, value):
 
 @pytest.mark.usefixtures("context")
 @pytest.mark.parametrize("path", [p for p in EXAMPLES if p[0] not in NOT_UNDER_MOCKS], ids=".".join)
-@pytest.mark.sampled(10)
 def test_a_parameter_has_an_effect_or_a_message(path):
     check(ALL_ON, path, EXAMPLES[path])
 

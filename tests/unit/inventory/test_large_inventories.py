@@ -34,7 +34,6 @@ def executed_lines(file):
 
 
 @pytest.mark.parametrize("shape", SHAPES)
-@pytest.mark.sampled(3)
 def test_the_work_for_one_more_does_not_grow_with_the_size(tmp_path, shape):
     sizes = 60, 20, 40, 60  # The first load fills the caches.
     _, small, middle, large = (

@@ -51,7 +51,7 @@ def each_operation(test):
     cases = pytest.mark.parametrize(
         ("start", "operation"), BEGUN, ids=lambda value: getattr(value, "value", value)
     )
-    return pytest.mark.sampled(2)(cases(test))
+    return cases(test)
 
 
 def preview(previous, model):
@@ -60,7 +60,6 @@ def preview(previous, model):
     return summarize(plan, leaving).text
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.parametrize("operation", EDITS, ids=lambda each: each.value)
 def test_both_transports_are_interrupted_at_the_same_steps(operation):
     builtin, openssh = (update(start, operation)[1] for start in ("created", "openssh"))

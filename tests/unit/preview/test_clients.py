@@ -151,7 +151,6 @@ EDITS = [
 
 
 @pytest.mark.parametrize("edit", EDITS)
-@pytest.mark.sampled(12)
 def test_an_edit_has_its_rows(edit):
     before, after, *needs = edit
     taken = "revoke|password|lose access|are removed|authentication is turned on"

@@ -4,11 +4,8 @@ import os
 
 import pytest
 
-from tests.support.plugins.sampling import sample
 from tests.unit.sweep.harness import EXIT, Sweep
 
-SAMPLE = 2
-"""The cases of each scenario that `make test-sample` runs."""
 _SWEPT = pytest.StashKey()
 
 
@@ -42,7 +39,7 @@ def sweep(request):
         assert world.foreign, "the scenario has nothing that belongs to others"
         swept = Sweep(world, command, **options)
         assert len(swept.effects) > 1, "the command changes nothing in this scenario"
-        cases = sample(request.config, swept.cases, SAMPLE, lambda case: f"{test} {case.id}")
+        cases = swept.cases
         if replayed:
             print(*(f"{at} {each.text}" for at, each in enumerate(swept.effects)), sep="\n")
             cases = [case for case in swept.cases if replayed in {case.id, case.fault.value}]

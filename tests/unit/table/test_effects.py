@@ -155,7 +155,6 @@ def defragment_a_node_without_the_agent(_, fixture):
 
 
 @pytest.mark.parametrize("cell", [each for each in REFUSED if each.key not in ON_NODES], ids=str)
-@pytest.mark.sampled(10)
 def test_the_program_refuses_and_names_the_rule(cell, request, monkeypatch):
     cell.isolate(monkeypatch)
     cell.assert_named_in(SCENES.get(cell.key, make_both_edits)(cell, request.getfixturevalue))

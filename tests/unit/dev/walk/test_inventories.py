@@ -48,9 +48,7 @@ def inventories(site, plan):
     return adoption.edits(site, after, "a1b2c3d4e5f60718")
 
 
-@pytest.mark.parametrize(
-    "seed", [902811, *(pytest.param(each, marks=pytest.mark.sampled(5)) for each in range(30))]
-)
+@pytest.mark.parametrize("seed", [902811, *range(30)])
 def test_every_inventory_of_a_walk_loads(seed):
     site = SiteWithoutLab()
     for _, _, plan in walked(seed, 40, Random(f"adoptions {seed}"), patroni=seed % 5 == 0):

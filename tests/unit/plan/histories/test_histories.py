@@ -65,11 +65,8 @@ def test_a_lost_learner_leaves_room_for_a_join(edits):
     assert not outcome.stack.refusals
 
 
-def test_random_histories(request):
-    if (seed := request.config.getoption("sample")) is None:
-        require_variety(refusals_in(FIXED_SEED, 12), least=12)
-    else:
-        assert any(refusals_in(f"sample {seed}", 2).values()), "no edit was refused"
+def test_random_histories():
+    require_variety(refusals_in(FIXED_SEED, 12), least=12)
 
 
 @pytest.mark.slow
@@ -78,7 +75,6 @@ def test_many_random_histories():
     require_variety(refusals_in(os.environ.get("SEED") or "1", 60), least=18)
 
 
-@pytest.mark.sampled(1)
 @pytest.mark.parametrize("history", [os.environ["HISTORY"]] if os.getenv("HISTORY") else MENDED)
 def test_replay_of_a_history(history):
     require_success(replay(history))

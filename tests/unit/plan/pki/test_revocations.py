@@ -69,7 +69,6 @@ def test_a_removal_ends_all_generations_and_renewals_for_good(login):
 
 
 @pytest.mark.parametrize("edit", [cluster(2), declared(login="password")])
-@pytest.mark.sampled(1)
 def test_an_interrupted_end_holds_whether_it_is_continued_or_undone(edit):
     before = up(declared())
     after = up(edit, before)

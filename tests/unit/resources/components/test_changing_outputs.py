@@ -142,7 +142,6 @@ PATHS = [*inputs(table.CLUSTER, "cluster"), *inputs(table.MONITOR, "monitor")]
 
 
 @pytest.mark.parametrize("path", PATHS, ids=lambda path: ".".join(map(str, path)))
-@pytest.mark.sampled(6)
 def test_an_output_that_changes_never_fails_a_plan_midway(path, tmp_path):
     stack, update = Stack(path, tmp_path), Recording()
     try:

@@ -55,7 +55,6 @@ def _changed(old, new):
 
 
 @pytest.mark.parametrize("shape", SHAPES)
-@pytest.mark.sampled(3)
 def test_after_a_create(cluster, shape):
     size, variables = SHAPES[shape]
     hosts = {f"10.10.10.{seq}": {"etcd_seq": seq} for seq in range(1, size + 1)}
@@ -81,7 +80,6 @@ def test_after_a_create_that_took_two_attempts():
 
 
 @pytest.mark.parametrize("operation", [each for each in EDITS if each is not Operation.RESTORE])
-@pytest.mark.sampled(3)
 def test_after_an_edit(operation):
     assert differences(EDITS[operation](CREATED), before=created()) == {}
 

@@ -67,7 +67,6 @@ def test_a_new_cluster_and_its_monitor_keep_their_plan(model):
 
 
 @pytest.mark.parametrize("edit", EDITS)
-@pytest.mark.sampled(3)
 def test_an_edit_keeps_its_plan(model, running, edit):
     assert_keeps_its_plan(model(**EDITS[edit]), before=running)
 
@@ -196,7 +195,6 @@ def test_a_data_directory_keeps_its_machine_when_the_address_becomes_an_output()
     [lambda late: {"size": 3}, credentials, lambda late: {"size": 3, "snapshot_count": 12345}],
     ids=["machine", "credentials", "machine and setting"],
 )
-@pytest.mark.sampled(1)
 def test_new_outputs_for_a_running_cluster_keep_their_plan(edit):
     first = record(program=lambda: with_outputs(str), before=LastUpdate())
     before = parse(export(first, revealed=True))
@@ -219,7 +217,6 @@ LATE_VALUES = {
 
 
 @pytest.mark.parametrize("value", LATE_VALUES)
-@pytest.mark.sampled(1)
 def test_names_and_a_mirror_may_be_unknown(value):
     def program(late, edit=LATE_VALUES[value]):
         nodes = [{"seq": seq, "address": f"10.10.10.{seq}"} for seq in (1, 2)]

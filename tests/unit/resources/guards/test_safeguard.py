@@ -92,7 +92,6 @@ def test_a_refused_destroy_deletes_nothing(model):
 
 
 @pytest.mark.parametrize("operation", [*EDITS, *RECOVERIES])
-@pytest.mark.sampled(3)
 def test_no_operation_is_harder_or_ends_the_protection(operation):
     edit = (EDITS | RECOVERIES)[operation]
     assert refused(created(USED), edit(USED)) == refused(created(allow(USED)), allow(edit(USED)))

@@ -53,7 +53,6 @@ def summary(previous, model):
     ],
     ids=lambda key: key[1],
 )
-@pytest.mark.sampled(2)
 def test_only_the_postdated_certificate_is_replaced_and_only_once(key):
     def update(former, pem):
         previous = with_pem(state_after(former), *key, pem)

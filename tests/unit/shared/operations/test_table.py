@@ -89,7 +89,6 @@ def assert_leads_to(asked, situation, seen):
 
 
 @pytest.mark.parametrize("half_done", HALF_DONE)
-@pytest.mark.sampled(4)
 def test_following_the_advice_ends_with_the_operation_going_on(half_done):
     seen = set()
     for troubles, asked in itertools.product(TROUBLES, Operation):

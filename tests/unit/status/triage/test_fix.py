@@ -182,7 +182,6 @@ def follow(steps, faults, half_done):
 
 
 @pytest.mark.parametrize("half_done", [None, Operation.RESTART, Operation.PASSWORD_ROTATION])
-@pytest.mark.sampled(1)
 def test_following_the_fix_ends_any_two_faults(report_of, half_done):
     """Each Fix leads to a smaller case of this test, so it ends with a healthy cluster."""
     pairs = itertools.combinations_with_replacement(FAULTS, 2)
