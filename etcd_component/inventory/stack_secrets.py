@@ -32,6 +32,9 @@ _ANY: Final = "*"
 """The key in `_SHAPE` that matches any name of a user, client or backup destination."""
 _SETTING: Final = "etcd:secrets"
 _PASSPHRASE: Final = ("etcd_backup", "passphrase")
+_KEEP_PASSPHRASE: Final = Text(
+    "add it there, or set {etcd_backup:false}. Keep the passphrase while any backup needs it"
+)
 
 
 def _secrets(declarations: Sequence[Declaration], *more: str) -> dict[str, Declaration]:
@@ -124,7 +127,8 @@ def apply(
     """Return the groups with these secrets, which replace the inventory's values.
 
     A secret whose cluster or entry is not in the inventory is an error. Otherwise a misspelt name
-    could leave backups without their passphrase.
+    could leave backups without their passphrase. Those of backups that are turned off may stay,
+    because the stored backups need them.
     """
     names = [_cluster_name(group) for group in groups]
     for name in secrets.value.keys() - set(names) if groups else ():
@@ -142,8 +146,10 @@ def apply(
         written = {key: located.value for key, located in group.vars.items()}
         own = secrets.value.get(name)
         is_from_state = "etcd_backup" not in written and find_chosen(previous.cluster(name))
-        if is_from_state and isinstance(own, Mapping):
-            # The state has these secrets too, and an error here would hold up a recovery.
+        is_off = _backup_fields(written.get("etcd_backup", True)) is False
+        if (is_from_state or is_off) and isinstance(own, Mapping):
+            # If the backups come from the state, so do these secrets. An error would hold up a
+            # recovery.
             own = {key: value for key, value in own.items() if key != "etcd_backup"}
         merged = _Merger(secrets.location, diagnostics).merge(written, own, _SHAPE, (name,))
         vars_ = dict(group.vars)
@@ -287,6 +293,8 @@ class _Merger:
             entry = _backup_fields(entry)
         if not isinstance(entry, Mapping):
             fix = hint(key, map(str, written), "") if _ANY in shape and key not in written else ""
+            if inner is _SHAPE["etcd_backup"]:
+                fix = _KEEP_PASSPHRASE
             raise InvalidValue(
                 f"the inventory has no {'.'.join(path[1:])} for this cluster",
                 fix or "add it there, or " + _removal_advice(path),

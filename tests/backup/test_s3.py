@@ -169,7 +169,7 @@ def test_a_locked_file_cannot_be_removed(s3_server: S3Server, tmp_path: Path, si
 def test_lock_days_needs_a_bucket_with_object_lock(
     s3_server: S3Server, bucket: str, source: Path
 ) -> None:
-    with pytest.raises(StoreError, match=f"bucket {bucket} has no object lock: .* unset lock_days"):
+    with pytest.raises(StoreError, match=f"bucket {bucket} has no object lock: .* lock_days to 0"):
         opened(s3_server, bucket, lock_days=1).put("locked", source)
 
 

@@ -115,18 +115,22 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
     builders = [_build_instance(name, host, context, diagnostics) for host in group.hosts]
     instances = [*filter(None, builders)]
     cluster = ClusterBuilder(group, name, settings, instances, previous, context.needs_ca)
-    _keep_recorded_choices(cluster)
+    _keep_recorded_choices(cluster, context)
     if settings.install == "upload" and not context.offline:
         _check_archive_files(cluster, vars_, diagnostics)
     cluster.settings = trusted_cas.check_external_ca(cluster.cluster(), vars_, context, diagnostics)
     return cluster
 
 
-def _keep_recorded_choices(cluster: ClusterBuilder) -> None:
+def _keep_recorded_choices(cluster: ClusterBuilder, context: BuildContext) -> None:
     instances = tuple(builder.instance for builder in cluster.instances)
     kept = recorded_choices.keep(
         cluster.previous, Cluster(cluster.name, instances, cluster.settings)
     )
+    unset = {
+        each.instance.name for each in cluster.instances if "etcd_exporter_port" not in each.vars
+    }
+    kept = recorded_choices.keep_closed_exporters(context.previous.monitor, kept, unset)
     cluster.settings = kept.settings
     for builder, instance in zip(cluster.instances, kept.instances, strict=True):
         builder.instance = instance

@@ -10,6 +10,7 @@ from etcd_component.inventory.values.quantities import duration_text
 from etcd_component.model import AgeKey, Backup, BackupTarget
 from etcd_component.model.backup import DIRECTORY, RETENTION
 from etcd_component.model.omission import Omission
+from etcd_component.shared.backups.stores import is_pruned
 from etcd_component.state.records.cluster import ClusterRecord
 
 _SECRETS: Final = frozenset(field.name for field in TARGET_FIELDS if field.type.is_secret)
@@ -69,7 +70,10 @@ def keep_fields(
     """Return a declared mapping with the recorded choice for each field that it must not omit."""
     omissions = []
     if chosen := find_chosen(previous):
-        for find in (_retention, _interval, _targets, _pruning, _locks, _encryption):
+        # The retention and the interval delete nothing while no target is pruned.
+        prunes = any(is_pruned(each.options) for each in backup.targets)
+        schedule = (_retention, _interval) if prunes else ()
+        for find in (*schedule, _targets, _pruning, _locks, _encryption):
             for omission, fields in find(chosen, backup, unset):
                 omissions.append(omission)
                 backup = replace(backup, **fields)

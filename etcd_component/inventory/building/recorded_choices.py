@@ -6,7 +6,7 @@ ordinary update.
 """
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Set
 from dataclasses import replace
 from typing import Any, Final
 from urllib.parse import urlsplit
@@ -21,6 +21,7 @@ from etcd_component.model.etcd_keys import key_of
 from etcd_component.model.monitor import LISTEN_ADDRESS, PORT
 from etcd_component.model.omission import Omission
 from etcd_component.model.rbac import NO_KEYS
+from etcd_component.render import yaml_text
 from etcd_component.shared.machine.monitor_paths import STORE
 from etcd_component.shared.values.parsing import first_group, value_in
 from etcd_component.state.records.cluster import ClusterRecord
@@ -43,9 +44,10 @@ def find_unset(vars_: Vars) -> frozenset[str]:
         unset.update((_OTHER_FIELDS, *(f"etcd_backup.{name}" for name in fields)))
     if "etcd_clients" in vars_ and isinstance(clients := vars_["etcd_clients"].value, Mapping):
         unset.update(
-            f"etcd_clients.{name}.permission"
+            f"etcd_clients.{name}.{field}"
             for name, entry in clients.items()
-            if isinstance(entry, Mapping) and "permission" not in entry
+            for field in ("permission", "login")
+            if isinstance(entry, Mapping) and field not in entry
         )
     return frozenset(unset)
 
@@ -57,7 +59,7 @@ def keep(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     without the state.
     """
     settings = _choose_default_backup(previous, cluster.settings)
-    for find in (_backup, _safeguard, _pigsty_paths, _rm_data, _history, _permissions):
+    for find in (_backup, _safeguard, _pigsty_paths, _rm_data, _history, _permissions, _logins):
         for omission, fields in find(previous, settings):
             settings = replace(settings, **fields, omissions=(*settings.omissions, omission))
     instances = []
@@ -70,6 +72,41 @@ def keep(previous: ClusterRecord, cluster: Cluster) -> Cluster:
     if settings is cluster.settings:
         return cluster
     return replace(cluster, settings=_with_backup_key(settings), instances=tuple(instances))
+
+
+def keep_closed_exporters(previous: MonitorRecord, cluster: Cluster, unset: Set[str]) -> Cluster:
+    """Return the cluster without the node metrics that were turned off beside a monitor.
+
+    `unset` are the instances that omit `etcd_exporter_port`. The monitor's targets are the record,
+    because a new monitor asks for the port, and a failed update may not have opened it yet.
+    """
+    scraped, exporting = (
+        _scraped_instances(previous, f"{folder}/{cluster.name}.yml")
+        for folder in ("targets", "targets-node")
+    )
+    closed = [
+        each
+        for each in cluster.instances
+        if each.name in unset & (scraped - exporting) and each.exporter_port and not each.lost
+    ]
+    if not closed:
+        return cluster
+    omissions = (
+        Omission(
+            "etcd_exporter_port",
+            f"serve the node metrics of {each.name} without authentication",
+            0,
+            each.exporter_port,
+        )
+        for each in closed
+    )
+    return replace(
+        cluster,
+        settings=replace(cluster.settings, omissions=(*cluster.settings.omissions, *omissions)),
+        instances=tuple(
+            replace(each, exporter_port=0) if each in closed else each for each in cluster.instances
+        ),
+    )
 
 
 def keep_of_monitor(
@@ -94,6 +131,11 @@ def keep_of_monitor(
             omissions.append(Omission("etcd_monitor.listen", harm, former.listen, default))
             monitor = former
     return replace(monitor, omissions=tuple(omissions))
+
+
+def _scraped_instances(previous: MonitorRecord, file: str) -> set[str]:
+    lists = (yaml_text.load(each.files.get(file, "")) for each in previous.machines.values())
+    return {target["labels"]["ins"] for each in lists for target in each or ()}
 
 
 def _is_true(backup: Any) -> bool:
@@ -173,6 +215,20 @@ def _permissions(previous: ClusterRecord, settings: Settings) -> Iterator[_Choic
             clients[index] = replace(client, permission=replace(client.permission, access=access))
             harm = "let the client both read and write"
             yield Omission(path, harm, access, "readwrite"), {"clients": tuple(clients)}
+
+
+def _logins(previous: ClusterRecord, settings: Settings) -> Iterator[_Choice]:
+    clients = [*settings.clients]
+    for index, client in enumerate(settings.clients):
+        path, kept = f"etcd_clients.{client.name}.login", replace(client, login="certificate")
+        # Another kind, a password or the end of such logins each ask for the change.
+        is_same_kind = previous.declared.get("clients", {}).get(client.name) == client.kind
+        may_keep = is_same_kind and settings.allows_cert_logins and client.password is None
+        is_default = path in settings.unset and client.login == "password"
+        if is_default and may_keep and kept.user.name in previous.declared["users"]:
+            clients[index] = kept
+            harm = "revoke the client's certificates for good"
+            yield Omission(path, harm, "certificate", "password"), {"clients": tuple(clients)}
 
 
 def _find_listen_address(previous: ClusterRecord, instance: Instance) -> str:

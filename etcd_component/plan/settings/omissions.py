@@ -110,8 +110,9 @@ def _describe_backup(kept: Backup) -> tuple[str, Remedy]:
     remedy = Remedy(
         "give {name} its mapping again. Or set {etcd_backup:false}, which"
         " takes no more backups, and keeps all stored ones. Or set {etcd_backup:true} for the"
-        " default settings{effects}",
+        " default settings{effects}{passphrase}",
         name=Edit("etcd_backup", EditKind.REVERT),
         effects=f": {', and '.join(effects)}" if effects else "",
+        passphrase=". Keep the passphrase, which the stored backups need" if kept.key else "",
     )
     return f"the backups have other than the default settings ({join_words(names)})", remedy

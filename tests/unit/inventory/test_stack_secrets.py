@@ -74,7 +74,7 @@ def test_a_secret_in_a_file_gets_a_warning_with_the_command(load):
         ({"etcd_backup": {"passphrase": SECRET}}, "rm --path 'etcd:secrets.etcd_backup'"),
         ({"a": SECRET}, "etcd:secrets.a: it is text, not a mapping"),
         ({"a": {"etcd_port": SECRET}}, "etcd:secrets.a.etcd_port: it is not a secret"),
-        ({"a": {"etcd_backup": {"passphrase": SECRET}}}, "has no etcd_backup for this cluster"),
+        ({"a": {"etcd_restore": {"passphrase": SECRET}}}, "has no etcd_restore for this cluster"),
         ({"a": {"etcd_users": {"tols": {"password": SECRET}}}}, "did you mean tools"),
         ({"a": {"etcd_users": {"tools": {"pasword": SECRET}}}}, "did you mean password"),
         ({"a": {"etcd_root_password": 9 * SECRET}}, "etcd:secrets.a.etcd_root_password: .*72"),

@@ -138,6 +138,27 @@ def test_secrets_of_the_missing_mapping_do_not_stop_a_command():
         load(applied(backup=True), settings=secrets)
 
 
+def test_a_stored_passphrase_outlives_its_backups():
+    stored = {"passphrase": PASSPHRASE, "targets": {"offsite": {"secret_key": "S"}}}
+    secrets = {"secrets": {"etcd": {"etcd_backup": stored}}}
+    plan = review(with_long_backups(), settings=secrets, backup=False)
+    assert not plan.refusals
+    assert plan.clusters[0].cluster.settings.backup is None
+
+
+@pytest.mark.parametrize("backup", [False, True])
+def test_no_advice_deletes_the_passphrase_of_an_unset_parameter(backup):
+    secrets = {"secrets": {"etcd": {"etcd_backup": {"passphrase": PASSPHRASE}}}}
+    with pytest.raises(InvalidInventory, match="etcd_backup: false") as refusal:
+        load(applied(backup=backup), settings=secrets)
+    assert "config rm" not in str(refusal.value)
+
+
+def test_the_ways_out_say_that_stored_backups_need_their_passphrase():
+    assert "Keep the passphrase" in refusals(with_long_backups())[0]
+    assert "passphrase" not in refusals(applied(backup={"keep_daily": 90}))[0]
+
+
 def target(**fields):
     return {"backup": {"passphrase": PASSPHRASE, "targets": {"to": fields}}}
 
@@ -162,6 +183,11 @@ def target(**fields):
             {"clients": {"tool": TOOL | {"permission": "readwrite"}}},
         ),
         (
+            {"cert_logins": True, "clients": {"tool": TOOL | {"login": "certificate"}}},
+            {"cert_logins": True, "clients": {"tool": TOOL}},
+            {"cert_logins": True, "clients": {"tool": TOOL | {"login": "password"}}},
+        ),
+        (
             {"address": "a.example", "listen_address": "10.10.10.10"},
             {"address": "a.example"},
             {"address": "a.example", "listen_address": "0.0.0.0"},
@@ -184,6 +210,18 @@ def test_an_omission_is_refused_and_a_recovery_keeps_the_choice(before, omitted,
 )
 def test_a_harmless_default_applies(before):
     assert not refusals(applied(**before))
+
+
+def test_a_retention_without_effect_can_be_deleted():
+    unpruned = {"targets": {"a": NODE | {"prune": False}}}
+    previous = applied(backup=unpruned | {"keep_daily": 90, "every": "daily"})
+    assert not refusals(previous, backup=unpruned)
+    assert len(refusals(previous, backup={"targets": {"a": NODE}})) == 3
+
+
+def test_a_login_by_certificate_ends_with_the_setting_that_allows_it():
+    previous = applied(cert_logins=True, clients={"tool": TOOL | {"login": "certificate"}})
+    assert not refusals(previous, cert_logins=False, clients={"tool": TOOL})
 
 
 def test_a_default_that_keeps_more_backups_applies():
@@ -228,6 +266,26 @@ def test_the_monitor_keeps_its_choices(field, chosen, default):
     assert OMITTED in checked(plan_stack(previous, omitted, 0)).refusals
     explicit = monitor(previous, **{field: default})
     assert OMITTED not in checked(plan_stack(previous, explicit, 0)).refusals
+
+
+def test_a_monitor_does_not_open_a_port_that_was_closed_beside_it():
+    def watched(previous=UNAVAILABLE, **variables):
+        return load(previous, settings={"etcd_monitor": {"host": "10.10.10.20"}}, **variables)
+
+    def stack_after(loaded):
+        return stack_of(state(recorded(*loaded.clusters, monitor=loaded.monitor)))
+
+    def is_refused(previous, **variables):
+        return OMITTED in checked(plan_stack(previous, watched(previous, **variables), 0)).refusals
+
+    closed = stack_after(watched(exporter_port=0))
+    assert is_refused(closed)
+    assert watched(closed).clusters[0].instances[0].exporter_port == 0
+    assert not is_refused(closed, repair=1)
+    assert not is_refused(closed, exporter_port=0)
+    assert not is_refused(closed, exporter_port=2381)
+    assert not is_refused(stack_after(watched(exporter_port=9100)))
+    assert not is_refused(applied())
 
 
 @pytest.mark.parametrize(

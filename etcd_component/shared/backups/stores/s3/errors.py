@@ -124,7 +124,7 @@ def _explanation(answer: S3Answer, to: Addressee, permission: str) -> str:
     if code in _FULL or answer.status == http.client.INSUFFICIENT_STORAGE:
         return f"bucket {to.name} is full or over its quota: delete files, or raise its quota"
     if code == "InvalidRequest" and _lacks_lock(message, permission):
-        return f"bucket {to.name} has no object lock: create one with it, or unset lock_days"
+        return f"bucket {to.name} has no object lock: create one with it, or set lock_days to 0"
     holder, of_credentials = _explain_credentials(to, code)
     known = {
         **of_credentials,
