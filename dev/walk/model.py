@@ -193,7 +193,9 @@ class Cluster:
     def config(self, addresses: Mapping[int, str]) -> dict[str, Any]:
         """The stack's configuration, given the address of each machine."""
         hosts = {addresses[host.node]: host.parameters(seq) for seq, host in self.hosts.items()}
-        variables = dict(self.variables)
+        # An update refuses to take these defaults in place of a recorded choice.
+        stated = {"etcd_clients": {}, "etcd_users": {}, "etcd_roles": {}, "etcd_rm_data": True}
+        variables: dict[str, Any] = {**stated, **self.variables}
         config: dict[str, Any] = {"inventory": {"etcd": {"hosts": hosts, "vars": variables}}}
         if self.has_patroni:
             clients, servers = variables["etcd_clients"], [addresses[each] for each in SERVERS]

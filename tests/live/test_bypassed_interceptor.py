@@ -66,7 +66,7 @@ def test_a_second_client_runs_no_step_and_deletes_nothing(nodes, project, progra
     assert (modification_times(stack), processes(nodes, 1)) == before, result.text
     assert_refused(result)
     program.write_text(text)
-    stack.write(inventory(nodes, 1))
+    stack.write(inventory(nodes, 1, etcd_pigsty_paths=False))
     stack.up()
 
 

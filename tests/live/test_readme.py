@@ -44,7 +44,9 @@ def tour_after_make_up_and_under_patroni(subnet, delivered):
         edit,
         preview,
         Step("etcd-cluster status", status),
-        Step(r"sed -i '/etcd_clients:/,/hosts: \[/d' stacks/Pulumi.three.yaml"),
+        Step(
+            r"sed -i 's/etcd_clients:/& {}/; /pg-main:/,/hosts: \[/d' stacks/Pulumi.three.yaml",
+        ),
         Step("! etcd-cluster up --yes", (refusal,)),
     ]
 

@@ -123,7 +123,7 @@ def test_patroni_keeps_a_login_whose_name_the_stack_has_removed(
     install_client_files(stack, pair, "pg-main", tmp_path)
     pair.start(loop_wait=2)
     client("snapshot", "save", str(tmp_path / "old.db"))
-    stack.write(inventory(nodes, 1, **variables))
+    stack.write(inventory(nodes, 1, **variables, etcd_users={}))
     stack.up()
     client("role", "add", "by-hand")
     client("role", "grant-permission", "by-hand", "readwrite", "/pg/main/", "--prefix")

@@ -55,6 +55,9 @@ class Undo(Operation):
         if before is None or not _can_return(cluster, before):
             return None
         after = replace(before, last=cluster.last, restores=cluster.restores)
+        if cluster.guarded and before.is_guarded_by_default:
+            # An update refuses to lift the safeguard by an omission.
+            after = after.using(etcd_safeguard=False)
         return Plan(after, refused=_refusal(cluster, after))
 
 
