@@ -18,3 +18,5 @@ class Omission:
     """The value that keeps the choice; None if it is a secret or a mapping."""
     default: object = None
     """The value that asks for the default."""
+    default_of: str = ""
+    """The path that takes that value, if it is not `parameter`."""

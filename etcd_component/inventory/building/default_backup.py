@@ -135,6 +135,7 @@ def _option_of_targets(chosen: Backup, backup: Backup, option: Omission) -> Iter
 
 def _encryption(chosen: Backup, backup: Backup, _unset: Set[str]) -> Iterator[_Choice]:
     if chosen.is_encrypted and not (backup.is_encrypted or backup.allows_plain):
-        harm = "leave new backups unencrypted, since they have no recipients either"
+        harm, passphrase = "leave new backups unencrypted", "etcd_backup.passphrase"
+        path = passphrase if chosen.key else "etcd_backup.recipients"
         fields = {"recipients": chosen.recipients, "key": chosen.key, "local_only": ()}
-        yield Omission("etcd_backup.passphrase", harm, default=False), fields
+        yield Omission(path, harm, default=False, default_of=passphrase), fields

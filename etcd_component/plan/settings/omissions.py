@@ -95,7 +95,7 @@ def _describe(omission: Omission) -> tuple[str, Remedy]:
     remedy = Remedy(
         "set {recorded} as before; or, if you intend that, set {default}",
         recorded=Edit(name, omission.recorded if is_known else EditKind.REVERT),
-        default=aside(Remedy("{edit}", edit=Edit(name, omission.default))),
+        default=aside(Remedy("{edit}", edit=Edit(omission.default_of or name, omission.default))),
     )
     return f"its default would {omission.harm}", remedy
 

@@ -212,6 +212,13 @@ def test_a_harmless_default_applies(before):
     assert not refusals(applied(**before))
 
 
+def test_omitted_recipients_are_not_called_a_passphrase():
+    recipient = load(backup=LONG).clusters[0].settings.backup.key.recipient
+    (text,) = refusals(applied(backup={"recipients": [recipient]}), backup={})
+    assert "set etcd_backup.recipients as before" in text
+    assert "set etcd_backup.passphrase: false" in text
+
+
 def test_a_retention_without_effect_can_be_deleted():
     unpruned = {"targets": {"a": NODE | {"prune": False}}}
     previous = applied(backup=unpruned | {"keep_daily": 90, "every": "daily"})
