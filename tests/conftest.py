@@ -108,16 +108,6 @@ class Parts:
             terminalreporter.write_line(f"{part:10} {counts or 'nothing ran'}")
             for reason, count in self.reasons[part].items():
                 terminalreporter.write_line(f"{'':10} {count} not run: {reason}")
-        left_out = sorted(
-            path.name
-            for path in TESTS.iterdir()
-            if path.name not in {*self.outcomes, *collect_ignore} and any(path.rglob("test_*.py"))
-        )
-        config = terminalreporter.config
-        quick = config.pluginmanager.get_plugin("tests.support.plugins.quick")
-        if left_out and not quick.is_quick(config):
-            terminalreporter.write_line(f"not asked for: {', '.join(left_out)}")
-            terminalreporter.write_line("`make test-all` runs every test of every part.")
         if os.environ.get("CI") == "true" and (parts := self.left_out()):
             terminalreporter.write_line(
                 f"FAILED, because on a build machine every test must run: {', '.join(parts)}",

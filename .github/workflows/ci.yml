@@ -33,17 +33,16 @@ jobs:
       matrix:
         command:
           - .ci/run
-          - make test-whole
-          - make test-slow SHARD=1/10
-          - make test-slow SHARD=2/10
-          - make test-slow SHARD=3/10
-          - make test-slow SHARD=4/10
-          - make test-slow SHARD=5/10
-          - make test-slow SHARD=6/10
-          - make test-slow SHARD=7/10
-          - make test-slow SHARD=8/10
-          - make test-slow SHARD=9/10
-          - make test-slow SHARD=10/10
+          - dev/test release --shard 1/10
+          - dev/test release --shard 2/10
+          - dev/test release --shard 3/10
+          - dev/test release --shard 4/10
+          - dev/test release --shard 5/10
+          - dev/test release --shard 6/10
+          - dev/test release --shard 7/10
+          - dev/test release --shard 8/10
+          - dev/test release --shard 9/10
+          - dev/test release --shard 10/10
     timeout-minutes: 90
     container: &debian
       image: debian:bookworm
@@ -125,4 +124,4 @@ jobs:
           git checkout stacks
       - run: make lab-down
       - name: Follow the README
-        run: PYTEST_ADDOPTS='-k test_readme.py' make test-live
+        run: dev/test tests/live/test_readme.py

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import argparse
 import gc
+import math
 import os
 import shutil
 import sys
+import time
 from pathlib import Path
 
 from dev.guards.forks import CollectionError, Forks
@@ -28,6 +30,7 @@ def _parser() -> argparse.ArgumentParser:
     add("--tests", nargs="+", type=os.path.relpath, help="use only these test files or folders")
     add("--list", action="store_true", help="print the guards and run nothing")
     add("--again", action="store_true", help="forget all results first")
+    add("--minutes", type=float, default=math.inf, help="begin no guard after so long")
     add("--verbose", "-v", action="store_true", help="also print which test misses each guard")
     return parser
 
@@ -62,7 +65,7 @@ def main() -> int:
     files = project.test_files(options.tests or [UNIT_TESTS])
     trials = Trials(project, files, directory, Forks(switch))
     print(f"Trying {len(guards)} guards. The results are kept in {directory}.", flush=True)
-    trials.run(guards, report.add)
+    trials.run(guards, report.add, time.monotonic() + 60 * options.minutes)
     print(report.table())
     for key in project.stale_excuses():
         print(f"Correct or delete this entry of {EXCUSES}, which names no guard: {key}")

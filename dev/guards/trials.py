@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+import time
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from dev.guards import records
@@ -43,11 +45,18 @@ class Trials:
         }
         self._green: set[tuple[str, ...]] = set()
 
-    def run(self, guards: Sequence[Guard], report: Callable[[Result], None]) -> None:
-        """Report the result of each guard as soon as it is known. Raises CollectionError."""
+    def run(
+        self, guards: Sequence[Guard], report: Callable[[Result], None], deadline: float = math.inf
+    ) -> None:
+        """Report the result of each guard as soon as it is known. Raises CollectionError.
+
+        No guard is begun after `deadline`, a `time.monotonic`.
+        """
 
         def work() -> None:
             for guard in guards:
+                if time.monotonic() > deadline:
+                    return
                 report(self._judge(guard))
 
         if needed := {file for guard in guards for file in self._untried(guard)}:

@@ -128,7 +128,7 @@ def _origins(cell: Cell) -> tuple[Origin, ...]:
 
 
 def is_refused_at_once(half_done: Operation, then: Operation) -> bool:
-    """Whether the table refuses the pair, which `make test-whole` then covers without nodes."""
+    """Whether the table refuses the pair, which the unit tests then cover without nodes."""
     return table.decide_during(half_done, then).is_refused
 
 

@@ -70,7 +70,7 @@ def _walk(lab: Lab, options: argparse.Namespace) -> int:
     print((result.directory / "walk.txt").read_text())
     print(f"{result.violation}\n")
     print(f"Logs and histories: {result.directory}")
-    print(f"Repeat it with: make walk REPLAY={result.directory / 'walk.json'}")
+    print(f"Repeat it with: dev/walk/run --replay {result.directory / 'walk.json'}")
     return 1
 
 

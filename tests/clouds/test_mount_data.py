@@ -6,6 +6,8 @@ import pytest
 
 from tests.clouds.examples import ROOT
 
+pytestmark = pytest.mark.slow
+
 STUBS = {
     "systemctl": 'echo "systemctl $*"',
     # The volume is attached while the script waits.

@@ -1,4 +1,4 @@
-"""The tests that `make test-whole` leaves out still find in the manual what they expect.
+"""The tests on nodes still find in the manual what they expect.
 
 If you change a block on purpose, correct the expectation here, and run the test that takes it.
 """

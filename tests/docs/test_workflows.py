@@ -15,9 +15,9 @@ WORKFLOW = ROOT / ".github/workflows/ci.yml"
 def test_it_runs_each_of_the_documented_shards():
     commands = yaml.safe_load(WORKFLOW.read_text())["jobs"]["test"]["strategy"]["matrix"]["command"]
     page = (Path(__file__).parents[1] / "README.md").read_text()
-    count = int(re.search(r"make test-slow SHARD=1/(\d+)", page)[1])
-    assert [command for command in commands if "test-slow" in command] == [
-        f"make test-slow SHARD={number}/{count}" for number in range(1, count + 1)
+    count = int(re.search(r"dev/test release --shard 1/(\d+)", page)[1])
+    assert [command for command in commands if "release" in command] == [
+        f"dev/test release --shard {number}/{count}" for number in range(1, count + 1)
     ]
 
 

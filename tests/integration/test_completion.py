@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 LINES = {
     "stat": "status",
     "status --js": "status --json",

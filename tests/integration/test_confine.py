@@ -4,6 +4,8 @@ import subprocess
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 LOOK = """
 for path in /etc /var/lib /proc/sys/kernel/hostname "$0" /tmp; do
     test -w "$path" && echo "$path"

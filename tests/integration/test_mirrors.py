@@ -6,6 +6,8 @@ import pytest
 
 from dev.lab import LabError, mirrors
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def debian(tmp_path, monkeypatch):

@@ -4,6 +4,10 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
+pytestmark = pytest.mark.slow
+
 WINDOWS = """
 import importlib.metadata, os, runpy, signal, socket, ssl, subprocess, sys, tempfile
 sys.platform = "win32"

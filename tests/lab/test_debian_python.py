@@ -11,6 +11,8 @@ from dev.lab import mounts
 from dev.lab.cache import cache_home
 from tests.support.packages.debian_python import NEWEST, OLDEST, command
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = """
 import hashlib, http.client, json, ssl, subprocess, sys, zipfile
 subprocess.run(["true"], stdin=subprocess.DEVNULL, check=True)

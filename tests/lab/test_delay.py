@@ -10,6 +10,8 @@ import pytest
 from dev.lab import Lab, LabError
 from tests.lab.conftest import Ssh, start_lab_command, traces
 
+pytestmark = pytest.mark.slow
+
 DELAY = 200
 SSH, CLOSED = 22, 2380
 

@@ -10,6 +10,8 @@ import pytest
 from dev.lab import Lab, archive, node
 from tests.lab.conftest import start_lab_command, traces
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def lab(one_run_at_a_time: None) -> Iterator[Lab]:
@@ -34,7 +36,6 @@ def test_down_without_a_lab_is_no_error(lab: Lab) -> None:
 
 
 @pytest.mark.parametrize("moment", ["nodes: starting", "archive server"])
-@pytest.mark.slow
 def test_down_cleans_up_after_a_killed_up(lab: Lab, moment: str) -> None:
     names = lab.naming
     killed = start_lab_command("--lab", names.name, "--subnet", names.subnet, "up", "2")
@@ -48,7 +49,6 @@ def test_down_cleans_up_after_a_killed_up(lab: Lab, moment: str) -> None:
     assert traces(lab) == []
 
 
-@pytest.mark.slow
 def test_up_continues_after_an_interrupted_up(lab: Lab) -> None:
     names = lab.naming
     stopped = start_lab_command("--lab", names.name, "--subnet", names.subnet, "up", "2")
@@ -60,7 +60,6 @@ def test_up_continues_after_an_interrupted_up(lab: Lab) -> None:
     assert all(each.running for each in lab.up(2))
 
 
-@pytest.mark.slow
 def test_down_cleans_up_after_a_crashed_node_and_archive_server(lab: Lab) -> None:
     lab.up(1)
     supervisor = node.supervisor(lab.naming, 10)

@@ -9,6 +9,8 @@ import pytest
 
 from dev.walk import clients
 
+pytestmark = pytest.mark.slow
+
 Call = tuple[str, str, int, int]
 """`write`, `lost write` (without a response) or `read`; the value; start and end time."""
 

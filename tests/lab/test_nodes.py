@@ -14,6 +14,8 @@ import yaml
 from dev.lab import Lab, LabError, monitor, node, releases
 from dev.waiting import eventually
 
+pytestmark = pytest.mark.slow
+
 if TYPE_CHECKING:
     from tests.lab.conftest import Ssh
 

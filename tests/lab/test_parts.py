@@ -13,6 +13,8 @@ import pytest
 from dev.lab import Lab, LabError, cache, naming, processes, releases
 from dev.lab.naming import Naming
 
+pytestmark = pytest.mark.slow
+
 
 def test_two_labs_have_different_bridges_chains_and_directories() -> None:
     first, second = Naming("demo", "10.10.10"), Naming("test", "10.10.11")

@@ -8,6 +8,8 @@ import pytest
 
 from dev.lab import LabError, naming, sysctls
 
+pytestmark = pytest.mark.slow
+
 INSTANCES = "fs/inotify/max_user_instances"
 FORWARDING = "net/ipv4/ip_forward"
 

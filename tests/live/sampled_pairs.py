@@ -1,4 +1,4 @@
-"""The cells of `make test-pairs` that the slow tests run."""
+"""The cells of `dev/pairs/run` that the slow tests run."""
 
 SAMPLE = (
     "created:upgrade@before-etcd-2-rollout:revert",

@@ -1,4 +1,4 @@
-"""A sample of the cells of `make test-pairs`."""
+"""A sample of the cells of `dev/pairs/run`."""
 
 import pytest
 

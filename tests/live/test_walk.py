@@ -1,4 +1,4 @@
-"""A short random walk with a fixed seed, and saved ones; `make walk` looks for more."""
+"""A short random walk with a fixed seed, and saved ones; `dev/walk/run` looks for more."""
 
 from __future__ import annotations
 

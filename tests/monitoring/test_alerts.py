@@ -18,6 +18,8 @@ from tests.monitoring.cases import CASES, SPARED, Firing
 from tests.monitoring.series import MINUTES, Series
 from tests.monitoring.tools import run
 
+pytestmark = pytest.mark.slow
+
 RULES = {name: yaml.safe_load(bundle.rules(name))["groups"] for name in bundle.RULES}
 GROUPS = {rule["alert"]: group["name"] for group in RULES["alerting"] for rule in group["rules"]}
 ALERTS: dict[str, dict[str, Any]] = {

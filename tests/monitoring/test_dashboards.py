@@ -25,6 +25,8 @@ from etcd_component.monitoring.dashboards.shape import Board, Colour
 from etcd_component.monitoring.dashboards.vmui import COLOUR_LABEL, COLOURS, vmui
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
 
+pytestmark = pytest.mark.slow
+
 SERVER = "127.8.4.28:8428"
 """A loopback address that nothing else uses."""
 

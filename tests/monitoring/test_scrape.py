@@ -13,6 +13,8 @@ from etcd_component.cli import atomic_write
 from etcd_component.monitoring.bundle import files
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture
 def scrape(tmp_path: Path) -> Path:

@@ -12,6 +12,8 @@ from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from tests.monitoring.tools import run
 from tests.unit.helpers.model.zoned import zoned
 
+pytestmark = pytest.mark.slow
+
 CASES = {
     # The model, the members that are down, the margins by zone, and the zones with an alert.
     "healthy": (zoned("11223"), [], [0, 0, 1], ""),

@@ -19,6 +19,8 @@ from tests.support.servers.ports import free_port
 from .commands import COPY, LOCAL, REMOTE, create, failure, run, urn
 from .support import Host, Served, black_hole, running, served, with_sorted_output
 
+pytestmark = pytest.mark.slow
+
 MEGABYTE = 1024 * 1024
 SIG = "4dabf18193072939515e22adb298388d"
 SECRET_SIGNATURE = "1b47061264138c4ac30d75fd1eb44270"

@@ -16,6 +16,8 @@ from tests.support.running.waiting import has_ended
 from .commands import COPY, LOCAL, REMOTE, create, failure, run, urn
 from .support import served
 
+pytestmark = pytest.mark.slow
+
 INPUTS = {
     "interpreter": ["/bin/sh", "-c", 'eval "$2"', "launcher", "host=a"],
     "create": "cat",

@@ -10,6 +10,8 @@ import pytest
 
 from .support import PLUGINS
 
+pytestmark = pytest.mark.slow
+
 DIRECTORIES = {"command": "resource-command-v1.2.1", "tls": "resource-tls-v5.6.2"}
 
 

@@ -16,7 +16,10 @@ from tests.support.servers import sshd
 
 from .support import served, with_sorted_output
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="sshd needs root to log in as root")
+pytestmark = [
+    pytest.mark.skipif(os.geteuid() != 0, reason="sshd needs root to log in as root"),
+    pytest.mark.slow,
+]
 URN = "urn:pulumi:s::p::command:remote:Command::c"
 
 

@@ -27,6 +27,8 @@ from standin.tls import (
 
 from .support import Served, served
 
+pytestmark = pytest.mark.slow
+
 HOUR = 3600 * 1_000_000_000
 START = 1_800_000_000 * 1_000_000_000
 SIG = "4dabf18193072939515e22adb298388d"

@@ -51,5 +51,5 @@ class Checkout:
 @pytest.fixture
 def checkout(tmp_path: Path, quick_pip: None) -> Checkout:
     if shutil.which("pulumi") is None:
-        pytest.skip('needs the engine: run by `make test-scripts`, or after eval "$(make -s env)"')
+        pytest.skip('needs the engine: run by `dev/test`, or after eval "$(make -s env)"')
     return Checkout(tmp_path)

@@ -149,7 +149,7 @@ def secrets_provider() -> str:
 @pytest.fixture
 def project(tmp_path: Path, backend: Backend, quick_pip: None, secrets_provider: str) -> Project:
     if shutil.which("pulumi") is None:
-        pytest.skip('needs the engine: run by `make test-scripts`, or after eval "$(make -s env)"')
+        pytest.skip('needs the engine: run by `dev/test`, or after eval "$(make -s env)"')
     directory = tmp_path / "project"
     directory.mkdir()
     put_program(directory, "import pulumi\npulumi.export('answer', 42)\n")

@@ -24,6 +24,8 @@ from tests.support.servers.ports import free_port
 from tests.support.servers.ssh_server import Server
 from tests.support.servers.sshd import make_key
 
+pytestmark = pytest.mark.slow
+
 MONITOR = "etcd-component:index:Monitor"
 
 

@@ -17,7 +17,7 @@ ROOT = Path(__file__).parents[2]
 @pytest.fixture(autouse=True)
 def _set_up() -> None:
     if shutil.which("pulumi") is None:
-        pytest.skip('needs the engine: run by `make test-scripts`, or after eval "$(make -s env)"')
+        pytest.skip('needs the engine: run by `dev/test`, or after eval "$(make -s env)"')
 
 
 @pytest.fixture

@@ -9,6 +9,8 @@ from tests.scripts.host import ROOT
 from tests.support.instructions import documented
 from tests.support.packages.conda import NEWEST_PYTHON, conda
 
+pytestmark = pytest.mark.slow
+
 IMPORT_ALL = """
 import importlib, pkgutil, warnings, etcd_component
 warnings.filterwarnings("error", module="etcd_component")

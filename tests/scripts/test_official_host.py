@@ -19,7 +19,7 @@ REPORTED = 32
 @pytest.fixture
 def host(tmp_path: Path) -> OfficialHost:
     if shutil.which("pulumi-language-python") is None:
-        pytest.skip('needs the engine: run by `make test-scripts`, or after eval "$(make -s env)"')
+        pytest.skip('needs the engine: run by `dev/test`, or after eval "$(make -s env)"')
     return OfficialHost.make(tmp_path)
 
 

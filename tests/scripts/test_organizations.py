@@ -24,7 +24,7 @@ def run(line):
 @pytest.fixture
 def cloud(tmp_path, monkeypatch):
     if shutil.which("pulumi") is None:
-        pytest.skip("needs the engine: run by `make test-scripts`")
+        pytest.skip("needs the engine: run by `dev/test`")
     (tmp_path / "etcd").mkdir()
     monkeypatch.chdir(tmp_path / "etcd")
     monkeypatch.setattr(init.environment, "install", lambda: None)

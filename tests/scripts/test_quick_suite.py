@@ -11,7 +11,7 @@ import pytest
 
 from tests.support.packages.conda import NEWEST_PYTHON, conda
 
-pytestmark = pytest.mark.root  # to become another user
+pytestmark = [pytest.mark.root, pytest.mark.slow]  # Root can become another user.
 
 ROOT = Path(__file__).parents[2]
 NOBODY = 65534
@@ -75,7 +75,7 @@ def test_pytest_passes_after_pip_install(clone):
     print(printed)
     *_, rest, advice, counts = printed.splitlines()
     assert re.search(r"= \d+ passed(, \d+ warnings?)? in", counts)
-    assert "make test-all" in rest
+    assert "make test-ci" in rest
     assert ADVICE in advice
     assert STACKS in printed
 

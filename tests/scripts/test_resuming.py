@@ -1,4 +1,4 @@
-"""`make test-slow` runs each test once, in whatever pieces, and forgets no failure."""
+"""`make test-release` runs each test once, in whatever pieces, and forgets no failure."""
 
 import os
 import subprocess
@@ -9,6 +9,8 @@ import pytest
 
 from dev.shards import current_commit
 
+pytestmark = pytest.mark.slow
+
 TEST = """
 import os, pathlib, pytest
 
@@ -18,7 +20,6 @@ def fate():
     yield fate
     assert fate != "error"
 
-@pytest.mark.slow
 def test_{name}(fate):
     with open("ran", "a") as file:
         file.write("{name}")

@@ -15,6 +15,8 @@ from etcd_component.cli import arguments
 from tests.live.readme import missing_output, script, steps
 from tests.scripts.conftest import ROOT, put_program
 
+pytestmark = pytest.mark.slow
+
 PAGE = "".join((ROOT / f"docs/plan/{name}.md").read_text() for name in ("sizing", "state"))
 PAGE = PAGE.replace("/my-etcd/", "/etcd/")
 WORKFLOW = ROOT / "examples/etcd-workflow.yml"
@@ -97,7 +99,7 @@ class Person:
 @pytest.fixture(scope="module")
 def first(tmp_path_factory: pytest.TempPathFactory) -> Person:
     if shutil.which("pulumi") is None:
-        pytest.skip('needs the engine: run by `make test-scripts`, or after eval "$(make -s env)"')
+        pytest.skip('needs the engine: run by `dev/test`, or after eval "$(make -s env)"')
     return Person.make(tmp_path_factory.mktemp("first"))
 
 

@@ -11,6 +11,8 @@ import pytest
 
 from tests.scripts.conftest import ROOT
 
+pytestmark = pytest.mark.slow
+
 NOBODY = 65534
 
 
@@ -31,7 +33,7 @@ def home():
 def clone(home):
     """A clone with all that needs the network: its environment, Pulumi and the plugins."""
     if (pulumi := shutil.which("pulumi")) is None:
-        pytest.skip('needs the engine: run by `make test-scripts`, or after eval "$(make -s env)"')
+        pytest.skip('needs the engine: run by `dev/test`, or after eval "$(make -s env)"')
     clone = home / "a clone"
     for name in (clone.name, "bin", "engine", "tmp", ".ssh"):
         (home / name).mkdir()

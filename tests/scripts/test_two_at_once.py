@@ -13,6 +13,8 @@ import pytest
 from dev.lab.releases import DEFAULT
 from tests.scripts.conftest import ROOT
 
+pytestmark = pytest.mark.slow
+
 RUNS = 4
 
 

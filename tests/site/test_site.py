@@ -16,6 +16,8 @@ from etcd_component.manual.pages import ROOT
 from etcd_component.manual.search import search
 from tests.support.instructions.questions import FIRST, LOG_LINES, TYPOS, json_line
 
+pytestmark = pytest.mark.slow
+
 PHONE = {"width": 375, "height": 700}
 BUILD_OTHER_PAGES = """\
 import pathlib, runpy, sys

@@ -490,7 +490,10 @@ _BACKUP: Final = (
         backup_fields.BACKUP,
         "Back up the cluster. `true` takes a snapshot every hour, into a directory of the nodes."
         " [Backups](../operations/backup.md).",
-        unset="`true` if the cluster is new or has the default backups; without backups `false`, with a warning",
+        unset=(
+            "`true` if the cluster is new or has the default backups; without backups `false`, with"
+            " a warning"
+        ),
         example=True,
     ),
     Parameter(

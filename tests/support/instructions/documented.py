@@ -1,7 +1,7 @@
-"""What tests on nodes, and the others that `make test-whole` leaves out, take from the manual.
+"""What slow tests and those on nodes take from the manual.
 
 They read pages only through this module. tests/docs/test_documented.py calls each function, so
-an edit of a page that would break a slow test fails in `make test-whole`.
+an edit of a page that would break a slow test fails in CI.
 """
 
 import re

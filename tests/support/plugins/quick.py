@@ -26,6 +26,15 @@ def is_quick(config):
     return {*_suite(config)} <= {_resolve(config, argument) for argument in config.args}
 
 
+def pytest_addoption(parser):
+    parser.addoption("--without-quick-suite", action="store_true", help="leave out its files")
+
+
+def pytest_ignore_collect(collection_path, config):
+    is_left_out = config.getoption("without_quick_suite") and collection_path in _suite(config)
+    return is_left_out or None
+
+
 def pytest_configure(config):
     named = [each for each in config.args if _resolve(config, each) not in {ROOT, TESTS}]
     if named != config.args:
@@ -38,6 +47,6 @@ def pytest_terminal_summary(terminalreporter, config):
     say = terminalreporter.write_line
     if is_quick(config):
         say("This was the quick suite. `pytest PATH` runs any file or folder, also with -k.")
-        say("For the rest: `make test-unit` (minutes, no root), `make test-all` (hours, as root).")
+        say("For the rest: `dev/test tests/unit` (minutes, no root), `make test-ci` (as root).")
     if not all(map(find_spec, EXTRA)):
         say("Some tests need the extra `test`: pip install -e '.[test]'")

@@ -1,4 +1,4 @@
-"""A plugin for `make test-slow`: it runs a shard of slow tests, and goes on where it stopped."""
+"""A plugin for `make test-release`: it runs a shard of slow tests, and goes on where it stopped."""
 
 import json
 import math
@@ -115,6 +115,6 @@ class Recorder:
             *(f"failed: {name}" for name in failed),
             counts,
             *by_commit(each["commit"] for each in results),
-            f"FAILED=1 repeats the failed ones. To start over, delete {self._file}",
+            f"--failed repeats the failed ones. To start over, delete {self._file}",
         ):
             terminalreporter.write_line(line)

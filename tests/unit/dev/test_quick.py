@@ -44,6 +44,7 @@ def collect(tmp_path):
         ("tests/live tests/", "second_node first second"),
         ("-k second", "second"),
         ("tests/unit -k second", "second second_tool"),
+        ("tests/unit --without-quick-suite", "second_tool"),
     ],
 )
 def test_the_arguments_select_these_tests(collect, arguments, names):

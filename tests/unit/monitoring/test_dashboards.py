@@ -48,7 +48,7 @@ def test_panel_ids_are_unique(board: Any) -> None:
 
 
 def read_by_the_library(board: Any) -> Any:
-    pytest.importorskip("grafana_foundation_sdk", reason="`make test-unit` installs Grafana's SDK")
+    pytest.importorskip("grafana_foundation_sdk", reason="`dev/test` installs Grafana's SDK")
     from grafana_foundation_sdk.cog.encoder import JSONEncoder
     from grafana_foundation_sdk.cog.plugins import register_default_plugins
     from grafana_foundation_sdk.models.dashboard import Dashboard

@@ -1,4 +1,4 @@
-"""The default set of `make test-pairs` covers what it promises."""
+"""The default set of `dev/pairs/run` covers what it promises."""
 
 from operator import attrgetter
 

@@ -29,7 +29,7 @@ class Outcome:
         return self.error and type(self.error).__name__
 
     def __str__(self):
-        replay = f"HISTORY='{self.history}' PYTEST_ADDOPTS='-k replay_of_a_history' make test-unit"
+        replay = f"HISTORY='{self.history}' pytest tests/unit/plan/histories -k replay_of_a_history"
         return "\n".join([repr(self.error), *self.stack.log, f"Replay: {replay}"])
 
 
