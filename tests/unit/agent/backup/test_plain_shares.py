@@ -110,4 +110,5 @@ def test_a_directory_that_was_checked_stays_checked_without_a_change(is_refused)
 def test_a_node_keeps_the_directory_that_it_has_unless_the_encryption_ends(is_refused):
     encrypted = model(passphrase="a long passphrase")
     assert not is_refused(model(), installed=model())
-    assert is_refused(model(created(encrypted)), installed=encrypted)
+    assert is_refused(model(), installed=encrypted)
+    assert model(created(encrypted)).settings.backup.is_encrypted, "an omission ends nothing"
