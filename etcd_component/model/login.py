@@ -134,7 +134,7 @@ class Login:
 
     @property
     def as_proxy(self) -> str:
-        """This login as the `ssh` option for a bastion.
+        """The login as the `ssh` option for a bastion.
 
         It is a ProxyCommand, because ProxyJump refuses a bastion that is also the target machine.
         """

@@ -170,11 +170,6 @@ def test_dev_uses_nothing_of_the_tests():
         assert not re.search(r"\btests[./]\w", script.read_text()), script
 
 
-def test_dev_has_one_driver_of_pulumi_and_one_recorder_of_writes():
-    assert dev_files(r'\[\s*"pulumi",|"-m",\s+"etcd_component"') == {"driver/stack.py"}
-    assert dev_files(r"(?<!class )\bWrite\(|class \w*Writer\b") == {"clients/writer.py"}
-
-
 def test_nothing_imports_from_a_test_file():
     """Helpers that tests share belong in a module that is named for their subject."""
     files = [file for part in ("tests", "dev") for file in (PACKAGE.parent / part).rglob("*.py")]

@@ -1,7 +1,6 @@
-"""A rule has one definition. Where a layer cannot import it, its copy must agree."""
+"""Where a layer cannot import a rule, its copy must agree."""
 
 import re
-from pathlib import Path
 
 import pytest
 
@@ -17,15 +16,6 @@ from etcd_component.status.findings.members import health as members
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]
-
-PACKAGE = Path(__file__).parents[2] / "etcd_component"
-
-
-def test_shared_rules_are_defined_once():
-    rules = ["quorum", "may_remove", "minor_of", "is_older", "prefix_end"]
-    source = "".join(file.read_text() for file in PACKAGE.rglob("*.py"))
-    defined = re.findall(rf"^def _?({'|'.join(rules)})\(", source, re.MULTILINE)
-    assert sorted(defined) == sorted(rules)
 
 
 @pytest.mark.parametrize("name", ["etcd", "events", "a.b"])

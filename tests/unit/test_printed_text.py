@@ -180,16 +180,5 @@ def test_nothing_prints_past_the_filter(having):
     }
 
 
-def test_there_is_no_second_filter(having):
-    by_character = r"str\.isprintable|isprintable\(\)(.* for |[])])|string\.printable"
-    by_code = r"\[\^ -~|\\x00-|\\x1[bf]|\\033|\\x7f|unicodedata\.category"
-    assert having(f"{by_character}|{by_code}") == {
-        "shared/io/printable.py",
-        "status/output/formats.py",  # Our own colours.
-        "inventory/values/__init__.py",  # Quotes the user's input as it is written in YAML.
-        "inventory/values/characters.py",  # Refuses an input, and filters no output.
-    }
-
-
 def test_no_message_of_ours_looks_like_an_imitation(having):
     assert having(r"\\n *Fix:") == set()

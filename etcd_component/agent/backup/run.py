@@ -386,7 +386,7 @@ class BackupJob:
 
     @property
     def _rank(self) -> int:
-        """This member's position in the order in which the voters try a due backup.
+        """The member's position in the order in which the voters try a due backup.
 
         The leader is last, unless it is the only voter.
         """

@@ -78,7 +78,7 @@ def test_a_comparison_with_a_value_that_the_message_lacks_fails():
 
 
 @pytest.mark.usefixtures("declared")
-def test_the_one_test_of_the_words_needs_them_too():
+def test_a_comparison_with_words_needs_them_too():
     assert Code("gone").saying("is gone", "; set") == GONE != Code("gone").saying("is gone", "back")
     assert Code("gone").worded(f"{GONE}") == GONE != Code("gone").worded("etcd-2 is gone")
 

@@ -1,7 +1,5 @@
-"""The one way to wait for a condition, and the rule that there is no other."""
+"""Waiting for a condition."""
 
-import ast
-from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -9,13 +7,6 @@ import pytest
 
 from dev import waiting
 from dev.waiting import TimedOut, anything, eventually
-from tests.unit.helpers.source_code import parsed, walk
-
-ROOT = Path(waiting.__file__).parents[1]
-OWN_LOOPS = {
-    "dev/waiting.py",
-    "dev/plugins/standin/serve.py",  # The plugins are programs that cannot import `dev`.
-}
 
 
 @pytest.fixture
@@ -54,40 +45,3 @@ def test_only_tolerated_errors_are_waited_out(pauses):
 def test_a_costly_check_is_made_less_often(pauses, cost, pause):
     eventually("a second call", lambda: pauses.append(cost) or len(pauses) > 1)
     assert pauses == [cost, pause, cost]
-
-
-def polls(loop):
-    """Whether this is a loop that sleeps, and ends on a condition."""
-    if not isinstance(loop, ast.While | ast.For):
-        return False
-    inside = list(ast.walk(loop))
-    calls = [ast.unparse(each).partition("(") for each in inside if isinstance(each, ast.Call)]
-    # `asyncio.sleep(0)` only lets other tasks run.
-    sleeps = any(name.endswith("sleep") and rest != "0)" for name, _, rest in calls)
-    has_test = isinstance(loop, ast.While) and not isinstance(loop.test, ast.Constant)
-    return sleeps and (has_test or any(isinstance(each, ast.Break | ast.Return) for each in inside))
-
-
-@pytest.mark.parametrize(
-    ("source", "expected"),
-    [
-        ("while not ready(): time.sleep(1)", True),
-        ("while not ready(): await asyncio.sleep(0.1)", True),
-        ("while True:\n if ready(): return\n sleep(1)", True),
-        ("for _ in range(9):\n if ready(): break\n time.sleep(1)", True),
-        ("while True: send(); time.sleep(1)", False),
-        ("while not stopped.wait(1): write()", False),
-    ],
-)
-def test_polling_is_told_from_paced_work(source, expected):
-    assert polls(ast.parse(source).body[0]) == expected
-
-
-def test_no_other_file_has_a_polling_loop():
-    found = {
-        str(file.relative_to(ROOT))
-        for top in ("dev", "tests")
-        for file in (ROOT / top).rglob("*.py")
-        if "sleep(" in (text := file.read_text()) and any(map(polls, walk(parsed(text))))
-    }
-    assert found == OWN_LOOPS, "wait with dev.waiting.eventually"

@@ -46,7 +46,7 @@ class Code:
         self.phrases, self.words = (), None
 
     def saying(self, *phrases):
-        """Also require these phrases. Only one test of each message may check its words."""
+        """Also require these phrases, such as a command to paste."""
         self.phrases = phrases
         return self
 

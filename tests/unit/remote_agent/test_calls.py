@@ -6,6 +6,8 @@ from unittest.mock import Mock
 
 import pytest
 
+from etcd_component.agent.commands import COMMANDS
+from etcd_component.agent.runtime.parsing import parse
 from etcd_component.cli.commands import backups, preflight
 from etcd_component.cli.commands.init import archive
 from etcd_component.model import Backup, Restore
@@ -191,3 +193,13 @@ def test_a_server_has_not_answered(monkeypatch):
 def test_defrag_fails(capsys):
     assert run("defrag", "test", state=state_of(recorded(CLUSTER)))[0] == 1
     assert f"etcd-1 and etcd-2: {NOT_RUN}" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("name", CALLS)
+def test_each_call_has_a_proof_and_fits_the_command_of_the_agent(name):
+    call, command = CALLS[name], COMMANDS[name]
+    assert call.key or call.has_proof
+    assert call.has_proof == bool(command.limit)
+    if call.name_flag:
+        assert parse(command.options, "", [name, call.name_flag, "etcd-1"]).meant == "etcd-1"
+        assert call.seconds >= command.limit

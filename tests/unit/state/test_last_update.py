@@ -2,9 +2,11 @@
 
 import dataclasses
 
-from etcd_component.model import Cluster
-from etcd_component.state import last_update
-from etcd_component.state.decoding.stack import from_export
+import pytest
+
+from etcd_component.model import Cluster, resource_types
+from etcd_component.state import last_update, steps
+from etcd_component.state.decoding.stack import from_export, stack_record
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import export, stack_of, state_after
 
@@ -97,3 +99,13 @@ def test_all_registered_instances_are_read_back() -> None:
             recorded_instance.address
             for recorded_instance in previous.cluster(model.name).instances.values()
         } == {instance.node.address for instance in model.instances}
+
+
+@pytest.mark.parametrize("kind", [None, *steps.StepKind])
+def test_only_a_local_command_that_is_no_step_holds_serial_numbers(monkeypatch, kind):
+    monkeypatch.setattr(steps, "kind_of", lambda _: kind)
+    local, name = resource_types.LOCAL_COMMAND, "etcd:tool:serials-1"
+    resource = {"urn": f"urn:pulumi:s::p::{resource_types.CLIENT}${local}::{name}", "type": local}
+    state = last_update.parse({"deployment": {"resources": [resource]}})
+    assert [each.holds_serials for each in stack_record(state).resources] == [kind is None]
+    assert state.names(local, "etcd:tool:") == ([] if kind else [name])

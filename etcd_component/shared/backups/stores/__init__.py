@@ -23,7 +23,7 @@ class StoreError(Exception):
 
 
 class LocalError(StoreError):
-    """This machine cannot do its part, such as saving a download. The store is not at fault."""
+    """A failure on this machine, such as in saving a download. The store is not at fault."""
 
 
 class AlreadyThere(StoreError):

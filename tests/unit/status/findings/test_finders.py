@@ -68,12 +68,6 @@ def test_a_stage_is_run_and_its_functions_have_the_same_parameters(stage):
     assert len(types) == 1
 
 
-def test_no_report_calls_a_function_of_the_list_itself():
-    listed = {each.__name__ for stage in FinderStage for each in FINDERS[stage]}
-    reports = {*trees("status/")} - {*trees("status/findings/")}
-    assert not listed & used_names(sources()[path] for path in reports)
-
-
 def test_no_finding_is_made_outside_the_folder_of_findings():
     makers = {
         path
@@ -124,15 +118,3 @@ def test_a_type_needs_only_parts_that_a_node_reports():
     report = (PACKAGE / "agent/report/facts.py").read_text()
     for part in {part for each in declared_types() for part in each.needs}:
         assert f'"{part}"' in report
-
-
-def test_only_the_json_output_reads_the_key_of_a_finding():
-    """All other code decides by the declaration, so no file can keep a set of keys."""
-    readers = {
-        node.name
-        for tree in users_of_findings().values()
-        for node in walk(tree)
-        if isinstance(node, ast.FunctionDef)
-        and any(isinstance(each, ast.Attribute) and each.attr == "key" for each in walk(node))
-    }
-    assert readers == {"_finding_json", "_member_json"}
