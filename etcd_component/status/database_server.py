@@ -67,6 +67,16 @@ class DatabaseServer:
         return bool(self.place and program and program.timeline and not program.has_postmaster)
 
     @property
+    def is_starting(self) -> bool:
+        """Whether its PostgreSQL is on its way up.
+
+        Patroni also reports `starting` while it tries in vain, but no postmaster runs then.
+        """
+        is_down = self.program and self.program.timeline and not self.program.has_postmaster
+        state = self.live_key.state if self.live_key else ""
+        return state in {"starting", "restarting"} and not is_down
+
+    @property
     def timeline(self) -> int:
         """The latest timeline that its key or its `pg_wal` shows; 0 if neither shows one."""
         on_disk = self.program.timeline if self.program else 0

@@ -7,18 +7,13 @@ gate. Without proof, the remedy is what brings the proof, and that step is only 
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from etcd_component.advice.database_servers import LOG
-from etcd_component.advice.remedy import NO_REMEDY, Action, Remedy, Step, by_hand
+from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Remedy, Step, by_hand
 from etcd_component.shared.patroni.scope import Server
 from etcd_component.status.database_server import DatabaseServer
 from etcd_component.status.findings.postgres import steps
 from etcd_component.status.findings.postgres.gate import find_contradictions, find_proof
 from etcd_component.status.findings.postgres.servers import ScopeServers, describe_absence
 from etcd_component.text.words import some_of
-
-_STARTING = {"starting", "restarting"}
-_IF_START_FAILS = f"if a start fails, read {LOG}"
-"""A paused Patroni reports a failed start as `stopped`, so the status cannot see it."""
 
 
 class Cure(NamedTuple):
@@ -66,8 +61,7 @@ def advise_on_stale_primary(servers: ScopeServers, stale: DatabaseServer) -> Rem
 def _await_running_primary(servers: ScopeServers) -> Cure | None:
     """Handle a PostgreSQL that runs as a primary, whose Patroni would take the lock."""
     for each in servers.all:
-        is_starting = each.is_standby is False and _state(each) in _STARTING
-        is_primary = each.runs_as_primary or is_starting
+        is_primary = each.runs_as_primary or (each.is_standby is False and each.is_starting)
         # A standby that has the lock promotes itself without an election.
         is_promoting = each.place and each.name == servers.scope.leader
         if (is_primary or is_promoting) and (signs := find_contradictions(servers, each)):
@@ -106,7 +100,7 @@ def _recover_unknown_primary(servers: ScopeServers) -> Cure | None:
     """Outside a pause, bring all servers back so that none wins by an earlier start."""
     present = [each for each in servers.present if each.has_data]
     # A replica may need WAL from the primary to finish its start, so that delays nothing.
-    failing = [each for each in present if _state(each) not in _STARTING]
+    failing = [each for each in present if not each.is_starting]
     stopped = [each for each in servers.absent if each.is_stopped]
     # A cured server could win against a former primary that is stopped, so the pause comes first.
     may_cure = not any(each.is_standby is False for each in stopped)
@@ -136,9 +130,8 @@ def _restart_last_primary(servers: ScopeServers) -> Cure | None:
         return None
     cause = f"a paused Patroni starts no PostgreSQL, and {last.name} led last"
     if _state(last) == "stopped":
-        return _pass_gate(
-            servers, last, steps.restart(servers, last), f"{cause}; {_IF_START_FAILS}"
-        )
+        start = steps.restart(servers, last)
+        return _pass_gate(servers, last, start, cause, then=steps.if_start_fails([start]))
     return None if find_proof(servers, last).doubts else _await_postgresql(servers, [last], cause)
 
 
@@ -152,8 +145,9 @@ def _compare_servers(servers: ScopeServers) -> Cure | None:
     if any(map(servers.has_just_started, servers.absent)):
         return _wait(servers, "a Patroni has just started, and has no member key yet")
     if starts := _start_standbys(servers):
-        cause = f"only a running standby shows its position; {_IF_START_FAILS}"
-        return Cure(steps.take(starts), cause, _as_alternative(_fail_over(servers)))
+        cause = "only a running standby shows its position"
+        remedy = steps.take([*starts, *steps.if_start_fails(starts)])
+        return Cure(remedy, cause, _as_alternative(_fail_over(servers)))
     if cure := _make_inspectable(servers.absent):
         return cure
     present = [each for each in servers.present if each.has_data]
@@ -203,7 +197,11 @@ def _resume_standby_cluster(servers: ScopeServers) -> Cure:
 
 
 def _pass_gate(
-    servers: ScopeServers, chosen: DatabaseServer, step: Step | None, cause: str = ""
+    servers: ScopeServers,
+    chosen: DatabaseServer,
+    step: Step | None,
+    cause: str = "",
+    then: Sequence[Step] = (),
 ) -> Cure | None:
     """Return a step that can make `chosen` lead, or the wait for its proof; None without proof."""
     proof = find_proof(servers, chosen)
@@ -211,14 +209,16 @@ def _pass_gate(
         return None
     if proof.is_early:
         return _wait(servers, "etcd or Patroni has just started, so the keys may be outdated")
-    return Cure(steps.take([step]), cause)
+    return Cure(steps.take([step, *then]), cause)
 
 
 def _go_on_without_proof(servers: ScopeServers) -> Remedy:
     """Return the commands that give up the missing servers; none while one of them answers."""
     if servers.scope.has_pause or servers.is_blocked:
         is_near = not all(each.may_be_gone for each in servers.absent)
-        commands = [] if is_near else _start_standbys(servers) or _fail_over(servers)
+        commands: Sequence[Step] = (
+            [] if is_near else _start_standbys(servers) or _fail_over(servers)
+        )
     else:
         stopped = [each for each in servers.absent if each.is_stopped]
         commands = _pause_and_bring_back(servers, stopped) or _fail_over(servers)
@@ -270,7 +270,7 @@ def _pause_and_bring_back(servers: ScopeServers, absent: Sequence[DatabaseServer
     return [pause, *returns] if pause and returns else []
 
 
-def _start_standbys(servers: ScopeServers) -> list[Step]:
+def _start_standbys(servers: ScopeServers) -> Sequence[Command]:
     """Return the commands that start each stopped PostgreSQL of a paused scope as a standby."""
     stopped = (e for e in servers.present if e.has_data and servers.is_left_stopped(e))
     return [*filter(None, (steps.start_as_standby(servers, each) for each in stopped))]
@@ -307,7 +307,7 @@ def _await_postgresql(
 ) -> Cure | None:
     """Return the cure for the first of these members whose PostgreSQL shows no position."""
     down = [each for each in candidates if each.live_key and not _is_up(each.live_key)]
-    if failing := [each for each in down if _state(each) not in _STARTING]:
+    if failing := [each for each in down if not each.is_starting]:
         remedy = steps.take(map(steps.find_out_why, failing))
         return Cure(remedy, cause, _go_on_without_proof(servers))
     starting = some_of(each.label for each in down)

@@ -40,6 +40,15 @@ def find_out_why(server: DatabaseServer) -> Manual:
     return Manual(Action.LOOK, words, server=server.address)
 
 
+def if_start_fails(starts: Iterable[Command | None]) -> list[Manual]:
+    """Return what follows starts in a pause, where Patroni reports a failed one as `stopped`."""
+    return [
+        Manual(Action.LOOK, f"if the start on {each.server} fails, read {LOG}", server=each.server)
+        for each in starts
+        if each
+    ]
+
+
 def boot(server: DatabaseServer) -> Manual | None:
     """Return the step that starts a listed machine; None unless it is silent."""
     if server.answers is not False:

@@ -125,7 +125,7 @@ def test_paused_replicas_are_started_and_the_one_ahead_is_promoted(status):
 
 
 def test_without_hosts_the_command_finds_the_configuration(status):
-    (step,) = status((DEMOTED, DOWN), PAUSE, ()).postgres.fix
+    step, _ = status((DEMOTED, DOWN), PAUSE, ()).postgres.fix
     line = f"{FIND_CONFIGURATION}; patronictl restart main db-1 --force"
     assert step == Command(line, server="10.0.1.1")
 
@@ -396,7 +396,7 @@ def test_a_command_has_the_variables_from_which_patroni_takes_its_scope(status):
         }
         return replace(seen, servers={"pg": seen.servers["pg"] | other})
 
-    (step,) = status((DEMOTED, DOWN), PAUSE, etcd=with_namespace).postgres.fix
+    step, _ = status((DEMOTED, DOWN), PAUSE, etcd=with_namespace).postgres.fix
     assert step.line.startswith(f"env PATRONI_NAMESPACE=/pg patronictl -c {FILE} restart")
 
 

@@ -308,8 +308,17 @@ def test_a_standby_that_commits_wait_for_starts_despite_the_pause(status):
 def test_a_standby_that_cannot_start_in_a_pause_leaves_a_way_on(status):
     report = status((replica(), DOWN), PAUSE)
     assert (fix(report), short(report.postgres.alternative)) == ([restart(2)], [failover(1)])
-    assert "if a start fails, read" in words(report)
+    assert "the start on 10.0.1.2 fails, read" in words(report)
+    assert actions(report) == [None, Action.LOOK]
 
 
 def test_a_patroni_that_has_just_booted_is_waited_for(status):
     assert actions(status((DEMOTED, None), PAUSE, (UP, BOOTED))) == [Action.WAIT]
+
+
+def test_a_start_without_a_postmaster_is_a_failed_one(status):
+    members, hosts = (DOWN | {"state": "starting"}, None), (UP, STOPPED)
+    failing = status(members, {}, hosts, on_disk={1: disk(1, is_standby=True)})
+    assert actions(failing) == [Action.LOOK]
+    starting = status(members, {}, hosts, on_disk={1: running(1, is_standby=True)})
+    assert fix(starting) == [(2, SET_PAUSE), (2, START)]
