@@ -8,6 +8,8 @@ from dev import elections
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 
+pytestmark = pytest.mark.slow
+
 PROGRAM = """
 import json, os, pulumi
 from etcd_component import EtcdCluster

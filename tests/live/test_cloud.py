@@ -26,6 +26,8 @@ from tests.live.status import read_status
 from tests.support.servers.cloud import TOKEN, Role, serving
 from tests.support.servers.proxy import LOGIN, PASSWORD, ProxyServer, running
 
+pytestmark = pytest.mark.slow
+
 LOGIN_PATH = "inventory.etcd.vars.etcd_proxy_login"
 LATEST = {"from": "latest", "number": 1}
 
@@ -135,7 +137,6 @@ def test_a_cluster_with_a_role_behind_a_proxy_is_restored_on_new_machines(
     assert exposed_secrets(project) == []
 
 
-@pytest.mark.slow
 def test_a_command_is_tried_in_the_sandbox_and_no_change_restarts_a_member(
     nodes: Lab, project: Project, connect: Connect, cloud: Cloud
 ) -> None:

@@ -15,6 +15,8 @@ from tests.live.runs import words
 from tests.node.defragmentation import JOURNAL, spans_in
 from tests.support.instructions import documented
 
+pytestmark = pytest.mark.slow
+
 VARIABLES = documented.kubernetes_variables()
 
 
@@ -63,7 +65,6 @@ def test_api_server_loses_no_object_in_a_rolling_restart(stack, server):
         stack.up()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("stack", [{"etcd_version": PREVIOUS}], indirect=True, ids=[PREVIOUS])
 def test_api_server_loses_no_object_in_other_operations(nodes, stack, connect, server):
     assert_kubeadm_passes_the_same_arguments(nodes, server)
@@ -142,7 +143,6 @@ def free_pages(root):
     root("compact", "--physical", "--command-timeout=60s", str(revision))
 
 
-@pytest.mark.slow
 def test_no_write_waits_for_the_defragmentation_of_a_large_database(
     nodes, project, connect, server
 ):

@@ -51,13 +51,8 @@ def tour_after_make_up_and_under_patroni(subnet, delivered):
     ]
 
 
-@pytest.mark.parametrize(
-    "tour",
-    [
-        tour_in_a_new_clone,
-        pytest.param(tour_after_make_up_and_under_patroni, marks=pytest.mark.slow),
-    ],
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("tour", [tour_in_a_new_clone, tour_after_make_up_and_under_patroni])
 @pytest.mark.timeout(1800)
 def test_the_stack_file_its_client_and_plain_pulumi_work_as_documented(lab, tmp_path, tour):
     name, subnet = f"{lab.naming.name[:7]}t", lab.naming.subnet.replace("10.10.", "10.13.")

@@ -3,6 +3,8 @@
 import json
 from pathlib import Path
 
+import pytest
+
 from dev.clients.etcdctl import EtcdctlClient, served_certificate
 from dev.clients.monitor import MonitorClient
 from dev.driver.release import with_release
@@ -12,6 +14,8 @@ from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.release import record
 from tests.support.instructions.renames import follow_renames
+
+pytestmark = pytest.mark.slow
 
 KEPT = (
     *("endpoints", "client_urls", "members", "ca_cert", "client_cert", "client_key"),

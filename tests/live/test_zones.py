@@ -12,6 +12,8 @@ from tests.live.adoptions import described
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 
+pytestmark = pytest.mark.slow
+
 FILE = "/etc/etcd/etcd/preferred-leaders"
 
 
@@ -83,7 +85,6 @@ def lose_the_leaders_zone(nodes, stack, spread):
     nodes.exec(FIRST, "test", "!", "-e", FILE)
 
 
-@pytest.mark.slow
 def test_a_create_a_growth_a_restore_and_a_removal_end_in_the_zone(nodes, project, connect):
     stack = project.stack(inventory(nodes, 2))
 
@@ -115,7 +116,6 @@ def test_a_create_a_growth_a_restore_and_a_removal_end_in_the_zone(nodes, projec
     stack.destroy()
 
 
-@pytest.mark.slow
 def test_an_adoption_ends_in_the_zone(nodes, project):
     former = foreign.autobase(nodes)
     config = described(former, etcd_adopt=former.cluster_id, etcd_leader_zone="c")

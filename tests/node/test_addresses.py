@@ -25,10 +25,8 @@ def by_name(lab: Lab) -> Callable[[int], str]:
     return lambda seq: f"node{seq + 9}.example.org"
 
 
-@pytest.mark.parametrize(
-    "assign_addresses",
-    [pytest.param(by_ipv6, marks=pytest.mark.slow), by_name],
-)
+@pytest.mark.slow
+@pytest.mark.parametrize("assign_addresses", [by_ipv6, by_name])
 def test_cluster_lifecycle_with_ipv6_addresses_and_host_names(
     nodes: Lab, assign_addresses: Callable[[Lab], Callable[[int], str]]
 ) -> None:

@@ -195,6 +195,7 @@ def process_ids(machine: Machine) -> list[str]:
     return machine.shell(show).split()
 
 
+@pytest.mark.slow
 def test_new_rules_need_no_restart_and_invalid_rules_are_refused(
     machine: Machine,
 ) -> None:
