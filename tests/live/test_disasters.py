@@ -13,11 +13,19 @@ from etcd_component.advice.database_servers import FIND_CONFIGURATION
 from etcd_component.advice.remedy import Command
 from tests.live import disasters
 
-pytestmark = pytest.mark.slow
+IN_CI = (disasters.primary_returns_with_an_older_disk, disasters.primary_outlives_its_patroni)
+"""Quick drills in which wrong advice loses rows."""
 
 STOP_POSTGRESQL = (
     "cd /var/lib/postgresql; runuser -u postgres -- /usr/lib/postgresql/15/bin/pg_ctl stop -D pair"
 )
+
+
+def cases(table):
+    return [
+        pytest.param(each, id=each.__name__, marks=() if each in IN_CI else pytest.mark.slow)
+        for each in table
+    ]
 
 
 @pytest.fixture(scope="module")
@@ -35,12 +43,13 @@ def drill(drills, tmp_path, request):
         yield drill
 
 
-@pytest.mark.parametrize("disaster", disasters.DISASTERS, ids=lambda each: each.__name__)
+@pytest.mark.parametrize("disaster", cases(disasters.DISASTERS))
 def test_fixes_end_the_disaster(drill, disaster):
     disaster(drill)
     print(f"{drill.recover()} Fixes")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("drill", [PATRONI_5], indirect=True)
 @pytest.mark.parametrize("disaster", disasters.WITH_PATRONI_5, ids=lambda each: each.__name__)
 def test_fixes_end_it_with_patroni_5(drill, disaster):
@@ -48,7 +57,7 @@ def test_fixes_end_it_with_patroni_5(drill, disaster):
     print(f"{drill.recover()} Fixes")
 
 
-@pytest.mark.parametrize("disaster", disasters.BESIDE_A_LEADER, ids=lambda each: each.__name__)
+@pytest.mark.parametrize("disaster", cases(disasters.BESIDE_A_LEADER))
 def test_a_leader_alone_is_not_healthy(drill, disaster):
     disaster(drill)
     drill.pair.eventually("exit status 1", lambda: drill.scene.status().status == 1)
@@ -67,6 +76,7 @@ def plant(monkeypatch, server, arguments):
     monkeypatch.setattr(messages, "closing_fix", closing_fix)
 
 
+@pytest.mark.slow
 def test_failover_to_the_lagging_replica_fails_the_drill(drill, monkeypatch):
     disasters.primary_off(drill)
     address, name = drill.scene.machines.address(drill.replica), f"node{number_of(drill.replica)}"
@@ -75,6 +85,7 @@ def test_failover_to_the_lagging_replica_fails_the_drill(drill, monkeypatch):
         drill.recover()
 
 
+@pytest.mark.slow
 def test_restart_of_the_stale_former_primary_fails_the_drill(drill, monkeypatch):
     disasters.power_outage_with_a_stale_former_primary(drill)
     address, name = drill.scene.machines.address(drill.primary), f"node{number_of(drill.primary)}"
@@ -83,6 +94,7 @@ def test_restart_of_the_stale_former_primary_fails_the_drill(drill, monkeypatch)
         drill.recover()
 
 
+@pytest.mark.slow
 def test_a_stale_leader_on_a_later_timeline_is_not_resumed(drill):
     stale, last = (f"node{number_of(each)}" for each in (drill.replica, drill.primary))
     drill.switch_over(drill.replica)
@@ -111,6 +123,7 @@ def test_a_stale_leader_on_a_later_timeline_is_not_resumed(drill):
     drill.recover()
 
 
+@pytest.mark.slow
 def test_an_election_that_cannot_happen_ends_with_advice(drill):
     pair, scene = drill.pair, drill.scene
     drill.rows.stop()
@@ -139,6 +152,7 @@ def test_an_election_that_cannot_happen_ends_with_advice(drill):
     assert not messages.closing_fix(read_outage(), messages.POSTGRES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("drills", [3], indirect=True)
 @pytest.mark.parametrize("disaster", disasters.OF_THREE_SERVERS, ids=lambda each: each.__name__)
 def test_fixes_end_it_with_three_servers(drill, disaster):
