@@ -30,16 +30,25 @@ MOVED = replace(THREE.instances[0], node=node("10.10.10.99"))
 
 @pytest.fixture
 def update(monkeypatch):
-    """Run an update. Return the resources at the end of its first wait, and the agent's calls."""
+    """Run an update. Return the resources at the end of its first wait, and the agent's calls.
 
-    def run(model, *scopes, failed=(), size=1, beside_the_plan=()):
+    The wait lasts until the resources in `free` are registered.
+    """
+
+    def run(model, *scopes, failed=(), size=1, beside_the_plan=(), free=()):
         reading, recording, registered = Future(), Recording(), []
         reading.set_result(ScopesReading(scopes))
         agent = Mock(side_effect=InspectionError("no answer"))
 
+        def names():
+            return {name for _, name in [*recording.resources]}
+
         async def sit_out(*_):
+            async with asyncio.timeout(120):
+                while not names() >= {*free}:
+                    await asyncio.sleep(0.05)
             await asyncio.sleep(0.5)  # Lets a step be registered that is not held back.
-            registered.append({name for _, name in [*recording.resources]})
+            registered.append(names())
 
         before = grown(size)
         stack = stack_plan_of(before, model)
@@ -73,7 +82,7 @@ def update(monkeypatch):
     ],
 )
 def test_the_wait_lies_between_the_joins_and_the_step(update, model, done, held):
-    registered, _ = update(model, scope())
+    registered, _ = update(model, scope(), free=[done] if done else [])
     assert not done or done in registered
     assert held not in registered
 
@@ -84,14 +93,16 @@ def test_a_firewall_makes_a_restart_wait_although_a_founder_stays(update):
 
     reached = {each.name: each.node for each in model.instances[3:]}
     restart = Departure(DepartureKind.RESTART, ("etcd-1",), reached, firewalled=scope())
-    registered, _ = update(model, scope(), size=3, beside_the_plan=[restart])
+    registered, _ = update(
+        model, scope(), size=3, beside_the_plan=[restart], free=["etcd-4-member"]
+    )
     assert {"etcd-4-member", "etcd-1-rollout"} & registered == {"etcd-4-member"}
 
 
 def test_a_restart_waits_after_the_rollouts_that_give_the_others_new_ports(update):
     model = of_members(1, 2, 3, log_level="debug")
     model = with_instance(with_instance(model, 1, client_port=2389), 2, client_port=2389)
-    registered, _ = update(model, scope(), size=3)
+    registered, _ = update(model, scope(), size=3, free=["etcd-1-rollout", "etcd-2-rollout"])
     rollouts = {name for name in registered if name.endswith("-rollout")}
     assert rollouts == {"etcd-1-rollout", "etcd-2-rollout"}
 
@@ -99,7 +110,7 @@ def test_a_restart_waits_after_the_rollouts_that_give_the_others_new_ports(updat
 def test_the_wait_for_a_replacement_delays_no_other_join(update):
     voters = {each.name: each.node for each in THREE.instances}
     replacement = Departure.among(voters, DepartureKind.REPLACEMENT, ["etcd-1"], VoterHistory())
-    registered, _ = update(THREE, scope(), beside_the_plan=[replacement])
+    registered, _ = update(THREE, scope(), beside_the_plan=[replacement], free=["etcd-2-member"])
     assert {"etcd-1-member", "etcd-2-member"} & registered == {"etcd-2-member"}
 
 
