@@ -1,6 +1,5 @@
 """A review refuses a step that would take the last voter away from a Patroni."""
 
-from contextlib import nullcontext
 from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -8,8 +7,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.model import Delivery, User
-from etcd_component.observe.clients import known_members, reconnects, scopes, voters
-from etcd_component.observe.clients import stored_logins as observer
+from etcd_component.observe.clients import reconnects
 from etcd_component.plan import recovery
 from etcd_component.plan.checks import CheckStage, run_stages
 from etcd_component.plan.delivery import reachability_problems
@@ -18,22 +16,18 @@ from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import dangers, update_work
 from etcd_component.plan.patroni.departures import find_guarded_removal
 from etcd_component.plan.types import UnfinishedDestroy
-from etcd_component.resources.messages import display
-from etcd_component.resources.review import observation
 from etcd_component.resources.review.login_correction import correct_logins
-from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.patroni.scope import ScopesReading
 from etcd_component.shared.protocol.delivery import Probe, ProbeFailure, StoredLogin
 from etcd_component.shared.protocol.endpoint import Endpoint
-from etcd_component.state.records.pki import CertificateRecord
 from etcd_component.state.records.stack import ResourceRecord
-from etcd_component.status.collect import nodes
-from tests.unit.helpers.clients.firewalls import ENDPOINTS, TIMEOUT, FirewalledWorld
+from tests.unit.helpers.clients.firewalls import ENDPOINTS, TIMEOUT
 from tests.unit.helpers.clients.simulated_servers import MAIN, PRIMARY, REPLICA
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.plan.checking import having_seen, in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import node
+from tests.unit.plan.delivery.firewalled import observe, world
 from tests.unit.resources.delivery.logins import (
     CLIENT,
     QUOTA,
@@ -48,49 +42,11 @@ from tests.unit.resources.delivery.logins import (
     with_previous,
 )
 
+__all__ = ["world"]
+
 REFUSED, LATE = "step-cuts-off-patroni", "removal-may-cut-off-patroni"
 UNCHECKED, DEFERS = "reachability-unchecked", "update-deferred"
 REPLACE_THIRD = {"replaced": ("**::etcd-3-member",)}
-
-
-@pytest.fixture
-def world(monkeypatch):
-    made = FirewalledWorld()
-    made.closed[PRIMARY], made.down, made.alarms = {1, 2}, set(), ()
-    made.endpoints = {}
-
-    def ask_agents(agents):
-        return {name: each for name, each in made.endpoints.items() if name in agents}
-
-    def status(name):
-        if name in made.down:
-            return ObservedMember(error="its port is closed")
-        return ObservedMember(error="", reached=True, healthy=True)
-
-    def reader(asked, _):
-        found = {each.name: status(each.name) for each in asked.members}
-        return nullcontext(
-            SimpleNamespace(query_voters=lambda: (found, ()), accepts=lambda *_: True)
-        )
-
-    def read_view(*_, **__):
-        return PatroniView(made.read(), alarms=made.alarms, down=frozenset(made.down))
-
-    monkeypatch.setattr(observer, "visit", lambda login, asked, *_: made.visit(login, asked))
-    # The mocks export no private keys.
-    monkeypatch.setattr(CertificateRecord, "identity", property(lambda own: (own.pem, own.pem)))
-    for module in (observer, voters):
-        monkeypatch.setattr(module, "ScopeReader", reader)
-    monkeypatch.setattr(scopes, "read_view", read_view)
-    monkeypatch.setattr(known_members, "ask_agents", ask_agents)
-    monkeypatch.setattr(nodes, "inspect", lambda *_, **__: "no answer")
-    for name in ("progress", "summary"):
-        monkeypatch.setattr(display, name, print)
-    return made
-
-
-def observe(stack, **run):
-    return observation.try_patroni_logins(in_run(stack, **{"is_preview": True, **run}))
 
 
 def review(stack, **run):
