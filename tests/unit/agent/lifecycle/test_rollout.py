@@ -366,9 +366,9 @@ def test_rollout_warns_of_edited_etcd_configuration(
     assert "was changed by hand" in capsys.readouterr().out
 
 
-@pytest.mark.root
-def test_rollout_is_refused_if_its_files_were_not_delivered(steps: Steps) -> None:
+def test_rollout_is_refused_if_its_files_were_not_delivered(steps, monkeypatch):
     """Happens with `--target`; the next update would find no change and restart no member."""
+    monkeypatch.setattr("os.fchown", lambda *_: None)
     steps.up_to_date = True
     target = instance()
     target.paths.settings.write_text("name: etcd-1\n")
