@@ -28,6 +28,7 @@ from tests.unit.status.findings.patroni_scopes import (
     STOPPED,
     UP,
     actions,
+    disk,
     failover,
     fix,
     history,
@@ -412,3 +413,19 @@ def test_the_key_of_a_leader_whose_patroni_is_stopped_is_a_leftover(status, keys
 @pytest.mark.parametrize("hosts", [(UP, STOPPED), (DEAD, UP), ()])
 def test_a_leader_that_was_not_seen_to_be_stopped_counts(status, hosts):
     assert status((PRIMARY, replica()), LEADS, hosts).postgres.rows[0].has_primary
+
+
+def test_each_server_of_an_unhealthy_scope_has_a_row(status):
+    members, hosts = (None, replica(timeline=2), None, DOWN), (STOPPED, UP, DEAD)
+    report = status(members, history("db-1"), hosts, on_disk={1: disk(2, is_standby=False)})
+    assert (
+        "server member answers Patroni role state timeline position led last"
+        " 10.0.1.1 db-1 yes stopped primary stopped 2 ? yes"
+        " 10.0.1.2 db-2 yes runs replica running 2 0/5000000"
+        " 10.0.1.3 ? no ? ? ? ? ?"
+        " 10.0.1.4 db-4 unlisted runs replica stopped ? ?"
+    ) in words(report)
+    document = formats.as_json("prod", [report])
+    assert violations(document) == []
+    servers = document["clusters"][0]["postgres"]["scopes"][0]["servers"]
+    assert [each["led_last"] for each in servers] == [True, False, False, False]

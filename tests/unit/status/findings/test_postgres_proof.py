@@ -5,8 +5,6 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.advice.remedy import Action
-from etcd_component.status.output import formats
-from tests.support.clusters.status_json import violations
 from tests.unit.status.client_servers import server
 from tests.unit.status.findings.patroni_scopes import (
     AS_OWNER,
@@ -219,22 +217,6 @@ def test_no_patroni_is_started_where_a_stale_leader_would_rewind_it(status):
 def test_a_silent_server_comes_back_before_a_resume(status):
     report = status((PRIMARY, None), PAUSE | LEADS, (UP, DEAD))
     assert (fix(report), short(report.postgres.alternative)) == ([(2, "boot")], [(1, RESUME)])
-
-
-def test_each_server_of_an_unhealthy_scope_has_a_row(status):
-    members, hosts = (None, replica(timeline=2), None, DOWN), (STOPPED, UP, DEAD)
-    report = status(members, history("db-1"), hosts, on_disk={1: disk(2, is_standby=False)})
-    assert (
-        "server member answers Patroni role state timeline position led last"
-        " 10.0.1.1 db-1 yes stopped primary stopped 2 ? yes"
-        " 10.0.1.2 db-2 yes runs replica running 2 0/5000000"
-        " 10.0.1.3 ? no ? ? ? ? ?"
-        " 10.0.1.4 db-4 unlisted runs replica stopped ? ?"
-    ) in words(report)
-    document = formats.as_json("prod", [report])
-    assert violations(document) == []
-    servers = document["clusters"][0]["postgres"]["scopes"][0]["servers"]
-    assert [each["led_last"] for each in servers] == [True, False, False, False]
 
 
 def running(timeline, *, is_standby):
