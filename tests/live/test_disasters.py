@@ -64,9 +64,9 @@ def test_a_leader_alone_is_not_healthy(drill, disaster):
     print(f"{drill.recover()} Fixes")
 
 
-def plant(monkeypatch, server, arguments):
-    """Replace the first Fix for PostgreSQL by a wrong patronictl. Later Fixes stay as they are."""
-    wrong = Command(f"{FIND_CONFIGURATION}; patronictl {arguments} --force", server=server)
+def plant(monkeypatch, server, line):
+    """Replace the first Fix for PostgreSQL by a wrong command. Later Fixes stay as they are."""
+    wrong = Command(f"{FIND_CONFIGURATION}; {line}", server=server)
     read, planted = messages.closing_fix, [(wrong,)]
 
     def closing_fix(text, section=""):
@@ -80,7 +80,7 @@ def plant(monkeypatch, server, arguments):
 def test_failover_to_the_lagging_replica_fails_the_drill(drill, monkeypatch):
     disasters.primary_off(drill)
     address, name = drill.scene.machines.address(drill.replica), f"node{number_of(drill.replica)}"
-    plant(monkeypatch, address, f"failover --candidate {name}")
+    plant(monkeypatch, address, f"patronictl failover --candidate {name} --force")
     with pytest.raises(Violation, match=NO_ROW_LOST):
         drill.recover()
 
@@ -89,7 +89,11 @@ def test_failover_to_the_lagging_replica_fails_the_drill(drill, monkeypatch):
 def test_restart_of_the_stale_former_primary_fails_the_drill(drill, monkeypatch):
     disasters.power_outage_with_a_stale_former_primary(drill)
     address, name = drill.scene.machines.address(drill.primary), f"node{number_of(drill.primary)}"
-    plant(monkeypatch, address, f"restart main {name}")
+    # The status would stop after the restart, so the resume is planted too.
+    leads = "until patronictl list | grep -q Leader; do sleep 1; done"
+    plant(
+        monkeypatch, address, f"patronictl restart main {name} --force; {leads}; patronictl resume"
+    )
     with pytest.raises(Violation, match=NO_ROW_LOST):
         drill.recover()
 
