@@ -2,19 +2,30 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 from dev.driver.stack import Project
 from dev.lab import Lab
 from dev.lab.releases import DEFAULT
-from dev.nodes.inspection import processes, shell
+from dev.nodes.inspection import FIRST, processes, shell
 from etcd_component.remote_agent import agent_file
 from tests.live.conftest import Connect
+from tests.live.hosts import names
 
-pytestmark = pytest.mark.slow
+SIZES = {"one": 1, "three": 3, "five": 5}
 
-SIZES = {"one": 1, "five": 5}
-"""test_drill.py creates the stack `three`."""
+
+def shrinks_to_three(stack, nodes, connect):
+    cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4, 5))
+    running = processes(nodes, 3)
+    stack.file.write_text(re.sub(r".*etcd_seq: [45]\b.*\n", "", stack.file.read_text()))
+    stack.up()
+    assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3)) == cluster_id
+    assert processes(nodes, 3) == running
+    for number in (FIRST + 3, FIRST + 4):
+        assert shell(nodes, number, "pgrep -x etcd || :") == ""
 
 
 @pytest.mark.parametrize("name", SIZES)
@@ -53,3 +64,6 @@ def test_committed_stack_creates_a_healthy_cluster_that_a_second_up_keeps(
     # Only the stack itself, which is registered before the program starts, may have one.
     assert state.count("stackTrace") <= 1
     assert len(state) < 90_000 + count * 100_000
+
+    if name == "five":
+        shrinks_to_three(stack, nodes, connect)
