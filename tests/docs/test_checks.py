@@ -56,7 +56,7 @@ def test_the_status_of_an_untouched_cluster_passes_only_the_checks_of_health():
 
 
 def test_each_check_is_run_before_and_after_its_task():
-    files = (file for file in ROOT.glob("tests/*/*.py") if file.parent.name != "docs")
+    files = (file for file in ROOT.glob("tests/*/**/*.py") if file.parent.name != "docs")
     source = "".join(file.read_text() for file in files)
 
     def called(call):

@@ -2,19 +2,15 @@
 
 import re
 import subprocess
-from contextlib import ExitStack
 
 import pytest
 import yaml
 
 from dev.clients.patroni import SHORT_TIMES
 from dev.clients.patroni_layouts import DIRECTORY
-from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET
-from dev.nodes import network_faults
+from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import FIRST, process
-from tests.live import checks
 from tests.live.examples import ExampleStack, example
-from tests.live.hosts import write_hosts
 from tests.live.patroni_pair import (
     client_with_hosts,
     leader_and_replica,
@@ -24,66 +20,16 @@ from tests.live.patroni_pair import (
 )
 from tests.live.runbooks import in_project
 from tests.live.runs import words
+from tests.live.steps.patroni_firewall import KEPT, close_ports, declare
 
 __all__ = ["pair"]
 
+pytestmark = pytest.mark.slow
+
 
 CUT_OFF = "could cut Patroni off from etcd, because"
-KEPT = "etcd-1 was not removed, and nothing was deleted, because the primary of main on"
 
 
-def close_ports(pair, server, *members):
-    """Reset what a server sends to these members' client ports, until the result is closed."""
-    lab, rules = pair.lab, ExitStack()
-    lines = (
-        f"OUTPUT -d {lab.address(seq - 1)} -p tcp --dport 2379 -j {network_faults.RESET}"
-        for seq in members
-    )
-    rules.enter_context(network_faults.rules(lab, lab.naming.number(server), *lines))
-    return rules
-
-
-def declare(stack, pair, *members, **variables):
-    hosts, clients = {seq: {} for seq in members}, {"pg-main": client_with_hosts(pair)}
-    write_hosts(stack, pair.lab, hosts, etcd_clients=clients, **variables)
-
-
-def on_server(pair, name):
-    """Return a function that runs the manual's commands on a database server."""
-    subnet = f"{pair.lab.naming.subnet}."
-
-    def run(commands):
-        printed = pair.run_on(name, commands.replace(COMMITTED_SUBNET, subnet))
-        return printed.replace(subnet, COMMITTED_SUBNET)
-
-    return run
-
-
-def test_a_replacement_keeps_the_only_member_that_the_primary_reaches(pair, nodes, project):
-    stack = start_with_hosts(project, pair)
-    primary, _ = leader_and_replica(pair)
-    address, old = nodes.naming.address(nodes.naming.number(primary)), process(nodes, FIRST, "etcd")
-
-    with same_primary(pair), close_ports(pair, primary, 2, 3, 4) as firewall:
-        declare(stack, pair, 2, 3, 4)
-        failed = stack.up(check=False)
-        print(failed.text)
-        assert failed.status
-        assert f"{KEPT} {address} reaches only etcd-1, and not etcd-2, etcd-3 and" in words(failed)
-        assert f"{address} cannot reach etcd-4 (connection refused), which has" in words(failed)
-        assert "Done in cluster etcd: etcd-4 joined." in words(failed)
-        assert "Traceback" not in failed.text
-        assert process(nodes, FIRST, "etcd") == old
-
-        # A client without `hosts` has its files where the manual's check expects them.
-        pair.run_on(primary, f"ln -sT /etc/etcd-client/pg-main {DIRECTORY.certificates}")
-        with checks.proves("reached-members", on_server(pair, primary)):
-            firewall.close()
-        assert "etcd-1 leaves at the end" in words(stack.up())
-        assert nodes.exec(FIRST, "systemctl", "is-active", "etcd", check=False).returncode
-
-
-@pytest.mark.slow
 def test_no_option_takes_that_member_away_except_an_accepted_demotion(pair, nodes, project):
     stack = start_with_hosts(project, pair)
     primary, _ = leader_and_replica(pair)
@@ -107,7 +53,6 @@ def test_no_option_takes_that_member_away_except_an_accepted_demotion(pair, node
         assert "etcd-1 leaves at the end" in words(stack.up())
 
 
-@pytest.mark.slow
 def test_a_primarys_only_voter_restarts_in_the_failsafe_mode(pair, nodes, project):
     stack = start_with_hosts(project, pair)
     (primary, _), old = leader_and_replica(pair), process(nodes, FIRST, "etcd")
@@ -129,7 +74,6 @@ def test_a_primarys_only_voter_restarts_in_the_failsafe_mode(pair, nodes, projec
         in_project(stack, "etcd-cluster defrag")
 
 
-@pytest.mark.slow
 def test_a_replica_may_miss_a_restart_but_keeps_its_last_voter(pair, nodes, project):
     stack = start_with_hosts(project, pair)
     (_, replica), old = leader_and_replica(pair), process(nodes, FIRST, "etcd")
@@ -145,20 +89,6 @@ def test_a_replica_may_miss_a_restart_but_keeps_its_last_voter(pair, nodes, proj
         assert "etcd-1 leaves at the end" in words(stack.up())
 
 
-@pytest.mark.slow
-def test_a_replacement_waits_until_patroni_knows_the_member_that_it_reaches(pair, nodes, project):
-    stack = start_with_hosts(project, pair)
-    primary, _ = leader_and_replica(pair)
-
-    with close_ports(pair, primary, 2, 3), same_primary(pair):
-        declare(stack, pair, 2, 3, 4)
-        stack.save_plan()
-        done = words(stack.up(seconds=600))
-        assert re.search(r"the removal of etcd-1 waits \d+ s, .* may not know etcd-4 yet", done)
-        assert "etcd-4 joined; etcd-1 leaves at the end" in done
-
-
-@pytest.mark.slow
 @pytest.mark.timeout(1200)
 def test_a_restart_waits_until_patroni_knows_the_member_that_it_reaches(pair, nodes, project):
     stack = start_with_hosts(project, pair)
@@ -174,7 +104,6 @@ def test_a_restart_waits_until_patroni_knows_the_member_that_it_reaches(pair, no
         assert re.search(r"the restart of etcd-1 waits \d+ s, .* may not know etcd-4 yet", done)
 
 
-@pytest.mark.slow
 def test_a_yaml_program_keeps_that_member_too(pair, nodes, project, tmp_path):
     subprocess.run([CHECKOUT / "dev" / "engine" / "get", "yaml"], check=True)
     stack = ExampleStack(example("examples/yaml", project, tmp_path), "firewall")

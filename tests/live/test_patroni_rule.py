@@ -21,59 +21,13 @@ from tests.live.patroni_pair import (
 )
 from tests.live.runs import assert_refused, up, words
 from tests.live.status import read_status
+from tests.live.steps.patroni_rule import UNREAD, change_root_password_by_hand, refused
 
 __all__ = ["pair"]
 
-
-UNREAD = "its keys cannot be read"
-BY_HAND = "set-by-hand-0123"
+pytestmark = pytest.mark.slow
 
 
-def refused(stack, message, **edit):
-    """Make an edit that an update without a preview must refuse, and take it back."""
-    before = stack.config
-    stack.edit(**edit)
-    assert_refused(up(stack), message)
-    stack.write(before)
-
-
-def change_root_password_by_hand(etcdctl):
-    member, *_ = etcdctl.access().sessions()
-    member.log_in()
-    member.call("auth/user/changepw", {"name": "root", "password": BY_HAND})
-    member.close()
-
-
-def test_no_edit_that_would_cut_patroni_off_reaches_a_member(pair, project, connect, tmp_path):
-    stack = start_with_hosts(project, pair)
-    _, replica = leader_and_replica(pair)
-    before, snapshot = processes(pair.lab, 3), tmp_path / "snapshot.db"
-    etcdctl = connect(stack)
-    saved = etcdctl.run("snapshot", "save", str(snapshot), ETCDCTL_ENDPOINTS=etcdctl.endpoints[0])
-    assert saved.returncode == 0, saved.stderr
-    with same_primary(pair):
-        config = stack.config
-        stack.edit(etcd_options={"cipher-suites": ["TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"]})
-        assert_refused(stack.preview(check=False), "etcd would exit, because HTTP/2 needs")
-        stack.write(config)
-
-        refused(stack, "refuses its transactions", etcd_options={"max-txn-ops": 1})
-        restore = {"from": str(snapshot), "number": 1}
-        refused(stack, "demotes its primary unless it is paused", etcd_restore=restore)
-
-        pair.run_on(replica, "systemctl stop ssh")
-        refused(stack, f"the login of {replica} could not be tried", etcd_snapshot_count=20000)
-        pair.run_on(replica, "systemctl start ssh")
-
-        change_root_password_by_hand(etcdctl)
-        refused(stack, UNREAD, etcd_snapshot_count=20000)
-        stack.set_secret("etcd_root_password", BY_HAND)
-        stack.edit(etcd_root_password_generation=2)
-        stack.up()
-    assert processes(pair.lab, 3) == before
-
-
-@pytest.mark.slow
 def test_the_only_voter_restarts_in_a_pause_in_failsafe_mode_or_as_a_cure(pair, project, connect):
     stack, no_quorum = start_with_hosts(project, pair, size=1), "etcd has no quorum while"
     with same_primary(pair):
@@ -102,7 +56,6 @@ def test_the_only_voter_restarts_in_a_pause_in_failsafe_mode_or_as_a_cure(pair, 
     assert not connect(stack)("alarm", "list").strip()
 
 
-@pytest.mark.slow
 def test_an_undeclared_patroni_is_seen_on_disk_and_an_acceptance_needs_no_keys(
     nodes, project, connect
 ):
@@ -114,7 +67,6 @@ def test_an_undeclared_patroni_is_seen_on_disk_and_an_acceptance_needs_no_keys(
         assert "lets the update go on" in words(stack.preview())
 
 
-@pytest.mark.slow
 def test_defrag_and_destroy_stop_at_unread_keys_until_the_stack_file_accepts(
     nodes, project, connect
 ):
@@ -141,7 +93,6 @@ def kill_destroy_when(stack, output):
     stack.recover()
 
 
-@pytest.mark.slow
 def test_an_interrupted_removal_excuses_no_destroy_and_a_begun_one_has_a_way_out(
     nodes, project, connect
 ):
@@ -164,7 +115,6 @@ def test_an_interrupted_removal_excuses_no_destroy_and_a_begun_one_has_a_way_out
         assert stack.attempt(*destroy).status == 0
 
 
-@pytest.mark.slow
 def test_a_failed_create_and_a_destroy_that_has_stopped_the_members_need_no_acceptance(
     nodes, project
 ):
@@ -181,7 +131,6 @@ def test_a_failed_create_and_a_destroy_that_has_stopped_the_members_need_no_acce
     assert stack.attempt(*destroy).status == 0
 
 
-@pytest.mark.slow
 def test_a_late_primary_keeps_its_only_voter(pair, project):
     stack = start_with_hosts(project, pair, size=1, ttl=120)
     stack.edit(etcd_safeguard=False)
@@ -199,7 +148,6 @@ def test_a_late_primary_keeps_its_only_voter(pair, project):
     pair.assert_replicating(primary)
 
 
-@pytest.mark.slow
 def test_a_primary_that_leaves_hosts_stays_protected(pair, project):
     stack = start_with_hosts(project, pair)
     primary, replica = leader_and_replica(pair)
@@ -240,7 +188,6 @@ def test_a_primary_that_leaves_hosts_stays_protected(pair, project):
         assert f"no server in `hosts` has reported on {primary}, a replica" in words(stack.up())
 
 
-@pytest.mark.slow
 def test_a_server_recognises_a_leader_by_another_of_its_addresses(pair, project, connect):
     stack = project.running(inventory(pair.lab, 3))
     number, *_ = pair.numbers
@@ -261,7 +208,6 @@ def test_a_server_recognises_a_leader_by_another_of_its_addresses(pair, project,
     run([*inside, "sysctl", "net.ipv4.ip_nonlocal_bind=0"])
 
 
-@pytest.mark.slow
 def test_without_a_quorum_the_repair_passes_and_the_edit_beside_it_does_not(
     nodes, project, connect
 ):
@@ -275,7 +221,6 @@ def test_without_a_quorum_the_repair_passes_and_the_edit_beside_it_does_not(
     connect(stack).assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
 
 
-@pytest.mark.slow
 def test_a_restore_passes_beside_a_member_that_has_started_without_a_quorum(
     nodes, project, connect, tmp_path
 ):
