@@ -23,9 +23,11 @@ from tests.live.conftest import Connect, inventory
 from tests.live.data import keys
 from tests.live.hosts import names, write_hosts
 from tests.live.status import read_status
+from tests.live.steps.backup import BREAK_DIRECTORY
+
+pytestmark = pytest.mark.slow
 
 BUCKET = "backups"
-BREAK_DIRECTORY = "rm -rf /var/backups/etcd; touch /var/backups/etcd"
 KEY = "inventory.etcd.vars.etcd_backup.targets.offsite.secret_key"
 PASSPHRASE = "inventory.etcd.vars.etcd_backup.passphrase"
 
@@ -42,7 +44,6 @@ def s3(lab: Lab, tmp_path: Path) -> Iterator[S3Server]:
     server.kill()
 
 
-@pytest.mark.slow
 def test_offsite_backups_are_encrypted_verified_and_restorable(
     nodes: Lab, project: Project, connect: Connect, s3: S3Server, tmp_path: Path
 ) -> None:
@@ -97,7 +98,6 @@ def test_offsite_backups_are_encrypted_verified_and_restorable(
     connect(new_stack).assert_one_healthy_cluster(*names(1, 2, 3))
 
 
-@pytest.mark.slow
 def test_a_former_stack_keeps_its_unfilled_secrets_and_its_plain_backups(
     nodes, project, connect, s3
 ):
@@ -136,21 +136,6 @@ def test_a_former_stack_keeps_its_unfilled_secrets_and_its_plain_backups(
     assert keys(connect(stack)) == ["/before"]
 
 
-def test_backup_by_command_is_kept_on_a_second_voter(nodes, backed_up):
-    def holders():
-        printed = backed_up.action("backup")
-        stored = re.findall(r"etcd-(\d): (\S+) is stored", printed)
-        for seq, name in stored:
-            shell(nodes, FIRST + int(seq) - 1, f"test -s /var/backups/etcd/{name}.db")
-        return [seq for seq, _ in stored], "warning" in printed
-
-    assert holders() == (["1", "2"], False)
-    shell(nodes, FIRST + 1, BREAK_DIRECTORY)
-    assert holders() == (["1", "3"], False)
-    shell(nodes, FIRST + 2, BREAK_DIRECTORY)
-    assert holders() == (["1"], True)
-
-
 LOOK_DURING_A_VERIFICATION = """
 systemd-run -q --unit backups sh -c 'while :; do etcd-node backup --cluster etcd; done'
 until pid=$(pgrep -f 'bin/etcd --name [v]erification') && kill -STOP $pid; do :; done
@@ -160,7 +145,6 @@ kill -CONT $pid && systemctl stop backups
 """
 
 
-@pytest.mark.slow
 def test_the_etcd_that_verifies_a_backup_is_not_taken_for_another_cluster(nodes, project):
     project.stack(inventory(nodes, 1, etcd_backup=True)).up()
     script = yaml_reader.EXPORT + yaml_reader.packed() + LOOK_DURING_A_VERIFICATION
@@ -170,7 +154,6 @@ def test_the_etcd_that_verifies_a_backup_is_not_taken_for_another_cluster(nodes,
     assert of_others["stores"] == []
 
 
-@pytest.mark.slow
 def test_backup_before_an_upgrade_outlasts_the_first_two_voters(nodes, project, connect):
     stack = project.running(inventory(nodes, 3, etcd_backup=True, etcd_version=PREVIOUS))
     connect(stack)("put", "/before", "1")
@@ -198,7 +181,6 @@ def test_backup_before_an_upgrade_outlasts_the_first_two_voters(nodes, project, 
     assert keys(connect(stack)) == ["/before"]
 
 
-@pytest.mark.slow
 def test_backup_before_an_edit_is_first_taken_for_the_first_edit(nodes, project):
     stack = project.stack(inventory(nodes, 1, etcd_backup=True, etcd_version=PREVIOUS))
     assert "backup-first done" not in stack.up().text
@@ -212,7 +194,6 @@ def test_backup_before_an_edit_is_first_taken_for_the_first_edit(nodes, project)
     assert stack.up().changed == {}
 
 
-@pytest.mark.slow
 @pytest.mark.default_election_timeout
 def test_next_voter_takes_over_backups_when_the_first_is_down(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
@@ -267,7 +248,6 @@ def test_next_voter_takes_over_backups_when_the_first_is_down(
     assert back_up(FIRST + 1) == ["etcd-1", "etcd-2"]
 
 
-@pytest.mark.slow
 def test_backups_can_be_disabled_after_a_voter_was_lost(
     nodes: Lab, backed_up: Stack, connect: Connect
 ) -> None:
@@ -284,7 +264,6 @@ def test_backups_can_be_disabled_after_a_voter_was_lost(
     assert shell(nodes, FIRST, "systemctl list-timers --all | grep -c etcd_backup || :") == "0"
 
 
-@pytest.mark.slow
 def test_unusable_directories_are_refused_and_backups_in_them_are_kept(nodes, project):
     def into(directory):
         return {"targets": {"disk": {"kind": "directory", "directory": directory}}}
@@ -316,7 +295,6 @@ def test_unusable_directories_are_refused_and_backups_in_them_are_kept(nodes, pr
     assert f"{name}.db" in shell(nodes, FIRST, "ls /data/etcd/backups")
 
 
-@pytest.mark.slow
 def test_backup_of_the_future_is_reported_passed_over_and_removed(nodes, project, connect):
     stack = project.stack(inventory(nodes, 1, etcd_backup=True))
     stack.up()

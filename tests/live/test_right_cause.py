@@ -4,9 +4,11 @@ import pytest
 
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
-from tests.live.data import back_up, keys
+from tests.live.data import back_up
 from tests.live.hosts import names, write_hosts
 from tests.live.status import read_status
+
+pytestmark = pytest.mark.slow
 
 ETCDUTL = "/opt/etcd/clusters/etcd/bin/etcdutl"
 DEPENDENT = (
@@ -14,18 +16,6 @@ DEPENDENT = (
 )
 
 
-def test_no_target_is_blamed_after_a_restore_of_lost_data(nodes, backed_up, connect):
-    connect(backed_up)("put", "/before", "1")
-    backup = back_up(nodes)
-    for number in range(FIRST, FIRST + 3):
-        shell(nodes, number, "systemctl stop etcd; truncate -s 9000 /data/etcd/member/snap/db")
-    backed_up.edit(etcd_restore={"from": backup, "number": 1})
-    assert "the current data cannot be backed up" in backed_up.up().text
-    assert keys(connect(backed_up)) == ["/before"]
-    assert ("", "backup-failed") not in read_status(backed_up.patient).findings
-
-
-@pytest.mark.slow
 def test_no_target_is_blamed_for_a_fault_of_the_node(nodes, backed_up):
     back_up(nodes)  # So that no scheduled backup is due, whose success would end the finding.
     shell(nodes, FIRST, f"chmod -x {ETCDUTL}; etcd-node backup; etcd-node backup; true")
@@ -37,7 +27,6 @@ def test_no_target_is_blamed_for_a_fault_of_the_node(nodes, backed_up):
     assert read_status(backed_up.patient).exit == 0
 
 
-@pytest.mark.slow
 def test_a_removed_member_is_not_said_to_have_newer_data(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
     stack.write(inventory(nodes, 2))
@@ -48,7 +37,6 @@ def test_a_removed_member_is_not_said_to_have_newer_data(nodes, project, connect
     assert "warning: etcd-2 did not answer, and may have newer data" in stack.up().text
 
 
-@pytest.mark.slow
 def test_the_status_quotes_the_refusal_of_a_removal(nodes, project, connect):
     stack = project.running(inventory(nodes, 2))
     shell(nodes, FIRST + 1, DEPENDENT)

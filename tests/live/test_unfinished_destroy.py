@@ -6,17 +6,13 @@ from dev.nodes.inspection import process, readdress, shell, traces
 from tests.live.addresses import identity, network, write
 from tests.live.hosts import names
 from tests.live.runs import assert_refused, destroy, up, without_review
+from tests.live.steps.unfinished_destroy import NOT_WHOLE, destroy_only
 
 __all__ = ["network", "without_review"]
 
-NOT_WHOLE = "this run does not destroy the whole cluster"
+pytestmark = pytest.mark.slow
 
 
-def destroy_only(stack, urn):
-    return destroy(stack, "--target", urn, "--target-dependents")
-
-
-@pytest.mark.slow
 def test_no_edit_erases_a_member_although_the_program_refuses_nothing(
     network, backed_up, connect, request
 ):
@@ -56,21 +52,3 @@ def test_no_edit_erases_a_member_although_the_program_refuses_nothing(
 
     stack.destroy()
     assert not [trace for node in (10, 11) for trace in traces(network, node) if "/etc/" in trace]
-
-
-def test_a_refused_destroy_lets_no_partial_one_erase_a_voter(nodes, backed_up, connect):
-    stack, client = backed_up, connect(backed_up)
-    final = "/var/backups/etcd/final"
-    shell(nodes, 12, f"mkdir -p {final}; mount -t tmpfs -o size=4k tmpfs {final}")
-    try:
-        assert_refused(destroy(stack), "the final snapshot needs")
-    finally:
-        shell(nodes, 12, f"umount {final}")
-
-    for urn in ("**Instance::etcd-1", "**::etcd-1-node", "**::etcd-3-login"):
-        assert_refused(destroy_only(stack, urn), NOT_WHOLE)
-    assert_refused(destroy(stack, "--exclude", "**::etcd-3-node"), NOT_WHOLE)
-    client.assert_one_healthy_cluster(*names(1, 2, 3))
-
-    stack.destroy()
-    assert not [each for node in (10, 11, 12) for each in traces(nodes, node) if "/etc/" in each]
