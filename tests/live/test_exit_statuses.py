@@ -8,8 +8,7 @@ import pytest
 from dev.clients.gateway import Member
 from dev.clients.patroni import SHORT_TIMES
 from dev.clients.patroni_layouts import DIRECTORY
-from dev.nodes.inspection import FIRST, processes, shell
-from dev.nodes.login_faults import printing_start_file
+from dev.nodes.inspection import processes
 from tests.live.conftest import inventory
 from tests.live.delivery_story import Story
 from tests.live.patroni_pair import (
@@ -22,28 +21,15 @@ from tests.live.patroni_pair import (
 from tests.live.runbooks import in_project
 from tests.live.runs import words
 from tests.live.status import assert_status_is_healthy, read_status
+from tests.live.steps.exit_statuses import APP, update_during
 
 __all__ = ["pair"]
 
+pytestmark = pytest.mark.slow
 
-FAILURE = "PostgreSQL has lost or changed its primary during this update, in the scope main."
+
 DOUBT = "PostgreSQL may have lost its primary during this update, in the scope main:"
-APP = {"app": {"kind": "generic", "prefix": "/app/"}}
 FREEZE = "kill -{} $(systemctl show -p MainPID --value patroni)"
-_HANG = 'case $BASH_EXECUTION_STRING in *" rollout "*) echo >/tmp/begun; read </tmp/go;; esac'
-
-
-def update_during(lab, started, event):
-    """Run an update whose rollout on the first node waits until `event` has returned."""
-    shell(lab, FIRST, "rm -f /tmp/begun /tmp/go; mkfifo /tmp/begun /tmp/go")
-    with printing_start_file(lab, FIRST, command=_HANG), started() as run:
-        shell(lab, FIRST, "timeout 120 cat /tmp/begun")
-        event()
-        shell(lab, FIRST, "timeout 120 sh -c 'echo >/tmp/go'")
-        outcome = run.wait()
-    print(outcome.text)
-    assert "Traceback" not in outcome.text
-    return outcome
 
 
 @contextmanager
@@ -54,37 +40,6 @@ def frozen(pair, name):
     pair.run_on(name, FREEZE.format("CONT"))
 
 
-def test_a_switchover_fails_one_update_after_its_deletions(project, pair, connect):
-    stack, clients = start_with_hosts(project, pair), {"pg-main": client_with_hosts(pair)}
-    stack.edit(etcd_clients=clients | APP)
-    stack.up()
-    leader, replica = leader_and_replica(pair)
-    pair.sql_on(pair.lab.naming.number(leader), "create table kept as select 7 as number")
-
-    def switch_over():
-        pair.patronictl("switchover", "--leader", leader, "--candidate", replica, "--force")
-
-    stack.edit(etcd_clients=clients, etcd_snapshot_count=20000)
-    failed = update_during(
-        pair.lab, lambda: stack.started("up", "--yes", "--skip-preview"), switch_over
-    )
-    assert failed.status != 0
-    assert f"main has changed its primary from {leader} to {replica}" in words(failed)
-    assert FAILURE in words(failed)
-    assert "app" not in connect(stack)("user", "list").split()
-    assert [*stack.output("clients")] == ["pg-main"]
-    assert stack.up().changed == {}
-    assert pair.sql_on(pair.lab.naming.number(replica), "select number from kept") == "7"
-
-    pair.eventually("a primary and a replica", lambda: pair.is_replicating)
-    assert_status_is_healthy(stack)
-    pair.run_on_both("systemctl stop patroni")
-    status = stack.patient.status()
-    assert status.status == 1
-    assert "PostgreSQL: NO PRIMARY" in status.text
-
-
-@pytest.mark.slow
 def test_a_leader_key_that_outlives_its_patroni_fails_only_one_update(project, pair):
     # The key lasts long enough for both updates to see it.
     stack = start_with_hosts(project, pair, ttl=300)
@@ -109,7 +64,6 @@ def test_a_leader_key_that_outlives_its_patroni_fails_only_one_update(project, p
     assert stack.patient.status().status == 1
 
 
-@pytest.mark.slow
 def test_a_running_patroni_without_a_member_key_fails_the_status(project, pair):
     stack = start_with_hosts(project, pair).patient
     _, replica = leader_and_replica(pair)
@@ -131,7 +85,6 @@ def test_a_running_patroni_without_a_member_key_fails_the_status(project, pair):
         assert_status_is_healthy(stack)
 
 
-@pytest.mark.slow
 def test_the_fix_under_nospace_begins_with_a_wrong_login(pair, project, connect, tmp_path):
     # With a client of Kubernetes, each release of etcd restarts for a defragmentation.
     clients = {"pg-main": client_with_hosts(pair), "k8s": {"kind": "kubernetes"}}

@@ -3,24 +3,21 @@
 from dev.clients.patroni import SHORT_TIMES
 from dev.clients.patroni_layouts import DIRECTORY
 from dev.nodes.inspection import FIRST, process
-from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
-from tests.live.patroni_pair import client_with_hosts, pair, same_primary
+from tests.live.patroni_pair import client_with_hosts, same_primary
 from tests.live.runs import words
-
-__all__ = ["pair"]
-
 
 DELIVERED, OWN = "/etc/patroni/zz-etcd.yml", "/etc/patroni/proxies.yml"
 HIDDEN = "reaches only etcd-1, and `use_proxies` hides etcd-2, etcd-3 and etcd-4 from it"
 
 
-def test_the_member_that_patroni_started_with_stays_until_patroni_restarts(pair, nodes, project):
+def the_member_that_patroni_started_with_stays_until_patroni_restarts(stack, pair, nodes):
+    """Start Patroni, and replace etcd-1 by etcd-4."""
+
     def count_listed():
         return [each.strip() for each in pair.run_on_both(f"grep -c :2379 {DELIVERED}")]
 
     clients = {"pg-main": client_with_hosts(pair)}
-    stack = project.running(inventory(nodes, 3))
     pair.configure((DIRECTORY, DIRECTORY), **SHORT_TIMES)
     stack.edit(etcd_clients=clients)
     stack.up()
