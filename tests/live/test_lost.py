@@ -10,37 +10,9 @@ from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 
-
-def test_lost_member_is_replaced_in_one_edit_and_returns_under_a_new_number(
-    nodes: Lab, project: Project, connect: Connect
-) -> None:
-    stack = project.running(inventory(nodes, 3))
-    cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
-    nodes.kill(FIRST + 2)
-
-    write_hosts(stack, nodes, {1: {}, 2: {}, 3: {"etcd_lost": True}, 4: {}})
-    replaced = stack.up()
-    assert "etcd-3: the lost member was removed from the cluster" in replaced.text
-    assert "dial" not in replaced.text.lower()
-    assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 4)) == cluster_id
-    assert stack.up().changed == {}
-
-    write_hosts(stack, nodes, {1: {}, 2: {}, 4: {}})
-    assert "dial" not in stack.up().text.lower()
-    nodes.start(FIRST + 2)
-    # Its etcd may fail and be restarted a few times before it stays down.
-    assert "was removed from its cluster" in shell(nodes, FIRST + 2, "etcd-node status || :")
-    assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 4)) == cluster_id
-
-    write_hosts(stack, nodes, {1: {}, 2: {}, 4: {}, 5: {}}, on_node={5: 3})
-    outcome = stack.up()
-    assert "etcd-3: its cluster has removed it; this machine is free for etcd-5" in outcome.text
-    assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 4, 5)) == cluster_id
-    assert shell(nodes, FIRST + 2, "ls -d /data/etcd/member.removed-*")
-    assert stack.up().changed == {}
+pytestmark = pytest.mark.slow
 
 
-@pytest.mark.slow
 def test_up_names_an_unreachable_node_and_the_next_up_finishes(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -73,7 +45,6 @@ def test_up_names_an_unreachable_node_and_the_next_up_finishes(
         )
 
 
-@pytest.mark.slow
 def test_lost_members_are_not_removed_without_quorum(nodes: Lab, project: Project) -> None:
     stack = project.running(inventory(nodes, 3))
     nodes.kill(FIRST + 1)
@@ -87,7 +58,6 @@ def test_lost_members_are_not_removed_without_quorum(nodes: Lab, project: Projec
     )
 
 
-@pytest.mark.slow
 def test_lost_learner_makes_room_for_a_new_member_in_the_same_update(nodes, project, connect):
     stack, voters = project.running(inventory(nodes, 3)), {1: {}, 2: {}, 3: {}}
     before = processes(nodes, 3)

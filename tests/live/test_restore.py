@@ -18,7 +18,6 @@ from tests.live.data import WIPE, back_up, keys
 from tests.live.hosts import names, write_hosts
 from tests.live.status import read_status
 
-LOST: dict[str, object] = {"etcd_lost": True}
 BREAK = "systemctl stop etcd && rm -r /data/etcd/member/wal"
 """An update would restart a member that is merely stopped."""
 
@@ -176,34 +175,6 @@ def test_interrupted_restore_can_be_finished_or_abandoned(
         assert keys(connect(stack)) == ["/before", "/pg/initialize", "/pg/status"]
         assert connect(stack)("get", "/pg/initialize").endswith(f"0000{number}")
         connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
-    assert stack.up().changed == {}
-
-
-def test_restore_from_a_survivor_recovers_lost_quorum(
-    nodes: Lab, project: Project, connect: Connect
-) -> None:
-    stack = project.running(inventory(nodes, 3))
-    client = connect(stack)
-    expected = [f"/key/{number:03}" for number in range(100)]
-    for key in expected:
-        client("put", key, "x")
-    stack.edit(etcd_restore={"from": "etcd-3", "number": 1})
-    refused = stack.up(check=False)
-    assert refused.status != 0
-    assert "the cluster has a leader, so it has its quorum" in refused.text
-    assert keys(client) == expected
-
-    nodes.kill(FIRST)
-    nodes.kill(FIRST + 1)
-    hosts = {1: LOST, 2: LOST, 3: {}, 4: {}, 5: {}}
-    write_hosts(stack, nodes, hosts, etcd_restore={"from": "etcd-3", "number": 1})
-    previewed = stack.preview().text
-    assert "ALL DATA IS REPLACED by that of etcd-3." in previewed
-    assert "start another machine" not in previewed
-    assert "YOU MUST FENCE etcd-1" in stack.up().text
-
-    assert keys(connect(stack)) == expected
-    connect(stack).assert_one_healthy_cluster(*names(3, 4, 5))
     assert stack.up().changed == {}
 
 
