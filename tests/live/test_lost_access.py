@@ -14,13 +14,14 @@ from tests.live.conftest import inventory
 from tests.live.hosts import write_hosts
 from tests.live.patroni_pair import client_with_hosts, pair, same_primary, start_with_hosts
 from tests.live.runs import words
-from tests.live.watches import assert_ends, deliver, watch_gateway, watching
+from tests.live.steps.lost_access import REVOKED, WITH_PASSWORD
+from tests.live.watches import assert_ends, deliver, watch_gateway
 
 __all__ = ["client_of", "pair"]
 
+pytestmark = pytest.mark.slow
 
-WITH_PASSWORD = TOOL | {"login": "password"}
-REVOKED = {"cert_generation": 2, "revoked": [1]}
+
 OLD_KERNEL = """\
 [Service]
 CapabilityBoundingSet=~CAP_NET_ADMIN
@@ -30,35 +31,6 @@ SystemCallErrorNumber=ENOSYS
 """With this drop-in for sshd, our commands can neither destroy a socket nor copy a descriptor."""
 
 
-def test_a_removal_ends_the_open_watches(nodes, project, connect, client_of, tmp_path):
-    clients = dict.fromkeys(("stays", "removed", "revoked", "restricted"), TOOL)
-    clients |= dict.fromkeys(("removed-user", "password"), WITH_PASSWORD)
-    stack = project.stack(inventory(nodes, 3, etcd_cert_logins=True, etcd_clients=clients))
-    stack.up()
-    root, running = connect(stack), processes(nodes, 3)
-    logins = {name: client_of(stack, name) for name in clients}
-    gateway, thread = watch_gateway(logins["removed-user"], tmp_path / "gateway.log", member=2)
-    with contextlib.ExitStack() as watches:
-        staying, *others = (
-            watches.enter_context(watching(client, tmp_path / f"{name}.log", index % 3))
-            for index, (name, client) in enumerate(logins.items())
-        )
-        deliver(root, "with-access", [staying, gateway, *others])
-        edited = {
-            "stays": TOOL,
-            "revoked": TOOL | REVOKED,
-            "restricted": TOOL | {"prefix": "/other/"},
-            "password": WITH_PASSWORD | {"password_generation": 2},
-        }
-        stack.edit(etcd_clients=edited)
-        assert "may still be open" not in words(stack.up())
-        deliver(root, "without-access", [staying])
-        assert [e.name for e in (gateway, *others) if "without-access" in e.read_text()] == []
-    assert_ends(thread)
-    assert processes(nodes, 3) == running
-
-
-@pytest.mark.slow
 def test_an_interrupted_removal_and_a_pruned_user_lose_their_watches(
     nodes, project, connect, client_of, tmp_path
 ):
@@ -96,7 +68,6 @@ def test_an_interrupted_removal_and_a_pruned_user_lose_their_watches(
     assert "may still be open" not in words(stack.preview("--expect-no-changes"))
 
 
-@pytest.mark.slow
 def test_a_learner_disconnects_and_a_member_that_is_down_stays_pending(nodes, project, client_of):
     hosts = {1: {}, 2: {}, 3: {}, 4: {"etcd_learner": True}}
     stack = project.running(inventory(nodes, 3))
@@ -121,7 +92,6 @@ def test_a_learner_disconnects_and_a_member_that_is_down_stays_pending(nodes, pr
     assert "may still be open" not in words(stack.preview("--expect-no-changes"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("size", [1, 3])
 def test_patroni_keeps_its_primary_when_its_connections_are_closed(
     pair, nodes, project, client_of, tmp_path, size
@@ -144,7 +114,6 @@ def test_patroni_keeps_its_primary_when_its_connections_are_closed(
     assert processes(nodes, size) == running
 
 
-@pytest.mark.slow
 def test_a_restart_that_could_demote_stays_pending(pair, nodes, project, client_of, tmp_path):
     stack = start_with_hosts(project, pair, 1, failsafe_mode=False)
     patroni, running = {"pg-main": client_with_hosts(pair)}, processes(nodes, 1)
@@ -172,7 +141,6 @@ def test_a_restart_that_could_demote_stays_pending(pair, nodes, project, client_
     assert "is pending" not in words(stack.preview("--expect-no-changes"))
 
 
-@pytest.mark.slow
 def test_a_removal_reaches_members_that_were_down_or_join_later(nodes, project, client_of):
     variables = {"etcd_cert_logins": True, "etcd_clients": {"tool": TOOL}}
     stack = project.stack(inventory(nodes, 3, **variables))
@@ -204,7 +172,6 @@ def test_a_removal_reaches_members_that_were_down_or_join_later(nodes, project, 
     stack.preview("--expect-no-changes")
 
 
-@pytest.mark.slow
 def test_a_refused_destroy_and_a_targeted_removal_forget_no_certificate(nodes, project, client_of):
     clients = {"tool": TOOL, "gone": TOOL}
     variables = {"etcd_cert_logins": True, "etcd_clients": clients, "etcd_safeguard": False}

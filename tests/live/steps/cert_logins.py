@@ -7,15 +7,11 @@ from tests.live.cert_logins import (
     assert_cannot_connect,
     assert_needs_its_password,
     assert_only_the_tool_logs_in,
-    client_of,
-    mixed_cluster,
 )
 
-__all__ = ["client_of"]
 
-
-def test_only_declared_certificates_log_in(nodes, project, connect, client_of, etcdctl, tmp_path):
-    stack = project.stack(mixed_cluster(nodes))
+def only_declared_certificates_log_in(stack, nodes, connect, client_of, etcdctl, tmp_path):
+    """The stack is new, and declares `mixed_cluster`."""
     stack.save_plan()
     names = {"stolon/cluster/": "/tool/", "client stolon": "client tool", "stolon": f"{tmp_path}/a"}
     with checks.proves("certificate-login", checks.in_project(stack, etcdctl), names):
