@@ -10,8 +10,10 @@ from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, journal, shell
 from tests.live.conftest import Connect, inventory
+from tests.live.steps.interrupted import CREATED
 
-CREATED = re.compile(r"^ \+  (?!pulumi:pulumi:Stack)\S+ \S+ created ", re.MULTILINE)
+pytestmark = pytest.mark.slow
+
 CLUSTER_ID = re.compile(r'"cluster-id": ?"([0-9a-f]+)"')
 
 
@@ -30,7 +32,6 @@ def known_cluster_ids(lab: Lab, count: int) -> set[str]:
     return set(CLUSTER_ID.findall("\n".join(logs)))
 
 
-@pytest.mark.slow
 def test_up_creates_one_member_after_kills_at_each_resource(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -49,7 +50,6 @@ def test_up_creates_one_member_after_kills_at_each_resource(
     assert stack.up().changed == {}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("count", [16, 23, 31])
 def test_up_after_a_kill_completes_the_same_cluster_of_three(
     count: int, nodes: Lab, project: Project, connect: Connect
@@ -64,21 +64,6 @@ def test_up_after_a_kill_completes_the_same_cluster_of_three(
     assert known_cluster_ids(nodes, 3) == {f"{cluster_id:x}"}
 
 
-def test_killed_engine_leaves_no_process_and_the_next_up_completes(
-    nodes: Lab, project: Project, connect: Connect
-) -> None:
-    stack = project.stack(inventory(nodes, 1))
-    with stack.started("up", "--yes", "--skip-preview") as run:
-        assert run.read_until(lambda text: len(CREATED.findall(text)) >= 10)
-        run.kill_engine()
-        run.wait_until_gone(30)
-    output = stack.recover()
-    assert "was killed" in output
-    stack.up()
-    connect(stack).assert_one_healthy_cluster("etcd-1")
-
-
-@pytest.mark.slow
 def test_next_up_finishes_a_killed_rollout(three: Stack, lab: Lab, connect: Connect) -> None:
     cluster_id = connect(three).assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
     three.edit(etcd_snapshot_count=20000)
