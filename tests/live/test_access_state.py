@@ -1,7 +1,5 @@
 """With OpenSSH, users and roles cost little in the state, and can still be removed."""
 
-import json
-
 import pytest
 
 from dev.driver.quick import REAL_EXPORT
@@ -9,64 +7,17 @@ from dev.driver.release import with_release
 from dev.nodes.inspection import FIRST, process, traces
 from dev.nodes.sudo_passwords import require_password, take_attempts
 from tests.live.conftest import inventory
-from tests.live.data import back_up
 from tests.live.person import person
+from tests.live.steps.access_state import access, commands, declared
 from tests.live.sudo_site import PASSWORD, stack_of
 from tests.live.sudo_user import program
 from tests.support.running.stubs import with_unknown_stubs
 
 __all__ = ["person"]
 
-
-MAX_BYTES = 12 * 1024
-"""What a user with a generated password and a role of its own may add to the state."""
+pytestmark = pytest.mark.slow
 
 
-def access(names):
-    roles = {f"app-{n}": [{"permission": "readwrite", "prefix": f"/app-{n}/"}] for n in names}
-    return {"etcd_roles": roles, "etcd_users": {name: {"roles": [name]} for name in roles}}
-
-
-def declared(client):
-    """Return the letters of the users in etcd, each of which must have its role there too."""
-    users, roles = (
-        [name for name in client(kind, "list").split() if name.startswith("app-")]
-        for kind in ("user", "role")
-    )
-    assert users == roles
-    return "".join(name.removeprefix("app-") for name in users)
-
-
-def commands(stack):
-    """Return the recorded Commands of the users and roles, with the time of their last change."""
-    resources = json.loads(stack.state_file.read_text())["checkpoint"]["latest"]["resources"]
-    names = ("::etcd-user-app-", "::etcd-role-app-")
-    found = (each for each in resources if any(name in each["urn"] for name in names))
-    return {each["urn"]: (each["id"], each["modified"]) for each in found}
-
-
-def test_a_user_adds_12_kib_at_most_and_a_restore_updates_none(nodes, project, person, connect):
-    login = {"sshTransport": "openssh", "sshUser": "admin"}
-    stack = project.stack(login | inventory(nodes, 1, etcd_backup=True, **access("a")))
-    stack.environment |= person
-    stack.up()
-    size = stack.state_file.stat().st_size
-    stack.edit(**access("abc"))
-    stack.up()
-    assert stack.state_file.stat().st_size - size <= 2 * MAX_BYTES
-
-    before = commands(stack)
-    stack.edit(etcd_restore={"from": back_up(nodes), "number": 1})
-    stack.up()
-    assert (len(before), commands(stack)) == (6, before)
-
-    stack.edit(**access("ac"))
-    with with_unknown_stubs(stack.state_file, "etcd-user-app-b"):
-        stack.up()
-    assert declared(connect(stack)) == "ac"
-
-
-@pytest.mark.slow
 def test_a_state_of_0_10_shrinks_and_its_users_can_be_removed(
     nodes, project, person, connect, tmp_path
 ):
@@ -116,7 +67,6 @@ def test_a_state_of_0_10_shrinks_and_its_users_can_be_removed(
     assert (traces(nodes, FIRST), take_attempts(nodes, FIRST)) == ([], 0)
 
 
-@pytest.mark.slow
 def test_users_are_removed_while_and_after_their_member_leaves(nodes, project, person, connect):
     stack = stack_of(project, person, inventory(nodes, 2, **access("abc")))
     stack.up()

@@ -6,7 +6,6 @@ import pytest
 
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
-from tests.live.data import back_up
 from tests.live.patroni_pair import (
     CLIENTS,
     install_client_files,
@@ -15,42 +14,21 @@ from tests.live.patroni_pair import (
     same_primary,
 )
 from tests.live.status import read_status
+from tests.live.steps.restored_access import (
+    AFTER,
+    BEFORE,
+    BY_HAND,
+    DENIED,
+    REJECTED,
+    add_by_hand,
+    assert_removed,
+    words,
+    write_as,
+)
 
 __all__ = ["pair"]
 
-APP, SECRET = ({"permission": "readwrite", "prefix": each} for each in ("/app/", "/secret/"))
-BEFORE = {
-    "etcd_backup": True,
-    "etcd_roles": {"app": [APP, SECRET], "old": [SECRET]},
-    "etcd_users": {name: {"roles": ["app", "old"]} for name in ("app", "old", "remade")},
-    "etcd_clients": {"tool": {"kind": "generic", "prefix": "/tool/"}},
-}
-AFTER = {
-    "etcd_backup": True,
-    "etcd_roles": {"app": [APP]},
-    "etcd_users": {"app": {"roles": ["app"]}},
-}
-WORKS, DENIED, REJECTED = "", "permission denied", "authentication failed"
-BY_HAND = "of-the-lab"
-
-
-def write_as(client, user, password, key="/app/key"):
-    """Return WORKS, DENIED or REJECTED."""
-    done = client.run("put", key, "1", ETCDCTL_USER=user, ETCDCTL_PASSWORD=password)
-    return done.stderr if done.returncode == 0 else error_in(done.stderr)
-
-
-def error_in(text):
-    return next((each for each in (DENIED, REJECTED) if each in text), text or "no message")
-
-
-def add_by_hand(client, user, role="app", password=BY_HAND):
-    client("user", "add", f"{user}:{password}")
-    client("user", "grant-role", user, role)
-
-
-def words(outcome):
-    return " ".join(outcome.text.split())
+pytestmark = pytest.mark.slow
 
 
 def replace_machines(nodes, count):
@@ -60,34 +38,6 @@ def replace_machines(nodes, count):
         nodes.start(number)
 
 
-def assert_removed(client, passwords):
-    for user in ("old", "remade", "tool"):
-        assert write_as(client, user, passwords[user]) == REJECTED, user
-    assert not {"old", "tool"} & {*client("role", "list").split()}
-    assert write_as(client, "app", passwords["app"], "/secret/key") == DENIED
-    assert write_as(client, "app", passwords["app"]) == WORKS
-    assert write_as(client, "stranger", BY_HAND) == WORKS
-
-
-def test_removed_users_stay_removed_and_unmanaged_ones_stay(nodes, project, connect):
-    stack = project.running(inventory(nodes, 1, **BEFORE))
-    client, passwords = connect(stack), stack.output("user_passwords")
-    add_by_hand(client, "stranger")
-    backup = back_up(nodes)
-    stack.write(inventory(nodes, 1, **AFTER))
-    stack.up()
-    add_by_hand(client, "remade")
-
-    stack.edit(etcd_restore={"from": backup, "number": 1})
-    previewed = words(stack.save_plan())
-    stack.up()
-
-    assert_removed(client, passwords)
-    assert write_as(client, "remade", BY_HAND) == WORKS
-    assert "Removed again: user old, remade, tool and role old, tool, unless" in previewed
-
-
-@pytest.mark.slow
 def test_new_machines_serve_no_removed_access_at_any_moment(nodes, project, connect, tmp_path):
     """A saved plan makes the removal, and the restore is interrupted once its data is served."""
     stack = project.running(inventory(nodes, 1, **BEFORE))
@@ -112,7 +62,6 @@ def test_new_machines_serve_no_removed_access_at_any_moment(nodes, project, conn
     assert stack.up().changed == {}
 
 
-@pytest.mark.slow
 def test_patroni_keeps_a_login_whose_name_the_stack_has_removed(
     pair, nodes, project, connect, tmp_path
 ):

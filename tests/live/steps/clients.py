@@ -5,14 +5,10 @@ from __future__ import annotations
 import os
 import subprocess
 import sys
-from pathlib import Path
 
 from dev.clients.etcdctl import EtcdctlClient
-from dev.driver.stack import CHECKOUT, Project
-from dev.lab import Lab
+from dev.driver.stack import CHECKOUT
 from dev.nodes.inspection import FIRST, process
-from tests.live.conftest import inventory
-from tests.support.instructions import documented
 
 
 def run_example(client: EtcdctlClient, *program: str, file: str) -> str:
@@ -29,12 +25,8 @@ def run_example(client: EtcdctlClient, *program: str, file: str) -> str:
     return str(result.stdout)
 
 
-def test_documented_client_examples_work(
-    nodes: Lab, project: Project, etcdctl: Path, tmp_path: Path
-) -> None:
-    tool = documented.variables("copy-files", nodes.naming.subnet)["etcd_clients"]["tool"]
-    stack = project.stack(inventory(nodes, 1, etcd_clients={"tool": tool}))
-    stack.up()
+def documented_client_examples_work(stack, nodes, etcdctl, tmp_path):
+    """The only member has the client `tool` of the manual, and ends with JWT tokens."""
     stack.client("tool", tmp_path / "tool")
     client = EtcdctlClient(stack.shell_variables(f". {tmp_path}/tool/etcdctl.env"), etcdctl)
     assert client.environment["ETCDCTL_USER"] == "tool"
