@@ -10,10 +10,9 @@ from dev.lab.releases import DEFAULT, PREVIOUS
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import inventory
 from tests.live.examples import ExampleStack, example
+from tests.live.steps.failed_updates import AFTER, BEFORE, CONTINUE, assert_finished, urns
 
-CONTINUE = ("up", "--yes", "--skip-preview", "--continue-on-error")
-BEFORE = {"etcd_ca_trusted": [1, 2], "etcd_ca_signing": 1, "etcd_pigsty_paths": True}
-AFTER = {"etcd_ca_trusted": [1], "etcd_pigsty_paths": False, "etcd_snapshot_count": 4321}
+pytestmark = pytest.mark.slow
 
 
 def closing_fix(stack):
@@ -21,36 +20,6 @@ def closing_fix(stack):
     return " ".join(text.partition("\nFix:")[2].split())
 
 
-def assert_finished(stack):
-    stack.up()
-    status = stack.status()
-    assert status.status == 0, status.text
-
-
-def urns(stack):
-    return set(re.findall(r'"urn": ?"([^"]+)"', stack.state_file.read_text()))
-
-
-def test_nothing_is_deleted_while_a_machine_is_down(nodes, project):
-    stack = project.stack(inventory(nodes, 3, **BEFORE))
-    stack.up()
-    before = urns(stack)
-    nodes.kill(FIRST + 2)
-    stack.edit(**AFTER)
-
-    failed = stack.pulumi(*CONTINUE, check=False)
-
-    assert "nothing is deleted" in failed.text, failed.text
-    assert "Traceback" not in failed.text, failed.text
-    assert "already valid" in stack.pulumi("state", "repair", "--yes").text
-    assert before <= urns(stack)
-    nodes.start(FIRST + 2)
-    assert_finished(stack)
-    deleted = {urn.rpartition("::")[2] for urn in before - urns(stack)}
-    assert {"etcd-ca-2", "etcd-3-pigsty-paths"} <= deleted
-
-
-@pytest.mark.slow
 def test_a_state_that_release_0_5_has_damaged_is_repaired(nodes, project):
     stack = project.stack(inventory(nodes, 3, **BEFORE))
     released = with_release(stack, "0.5")
@@ -70,7 +39,6 @@ def test_a_state_that_release_0_5_has_damaged_is_repaired(nodes, project):
         assert shell(nodes, node, "ls /etc/etcd") == "etcd"
 
 
-@pytest.mark.slow
 def test_the_status_advises_the_correction_of_a_refused_edit(nodes, project, connect):
     shell(nodes, FIRST, "mkdir -p /data/etcd && touch /data/etcd/foreign")
     stack = project.stack(
@@ -104,7 +72,6 @@ def test_the_status_advises_the_correction_of_a_refused_edit(nodes, project, con
     client("put", "/after", "the corrections")
 
 
-@pytest.mark.slow
 def test_the_plugin_deletes_nothing_and_lets_the_other_cluster_finish(nodes, project, tmp_path):
     stack = ExampleStack(example("examples/yaml", project, tmp_path), "plugin")
     stack.environment["PULUMI_PYTHON_CMD"] = sys.executable

@@ -2,16 +2,15 @@
 
 from dev.nodes.inspection import FIRST, shell
 from tests.live import checks
-from tests.live.conftest import inventory
 from tests.live.hosts import NODES
 from tests.live.readme import script
 from tests.live.space import fill
 from tests.support.instructions import documented
 
+SETTINGS = {"etcd_quota": "16MiB", "etcd_defrag": True}
 
-def test_plain_etcdctl_cures_nospace_and_saves_a_snapshot(nodes, project, connect):
-    stack = project.stack(inventory(nodes, 3, etcd_quota="16MiB", etcd_defrag=True))
-    stack.up()
+
+def plain_etcdctl_cures_nospace_and_saves_a_snapshot(stack, nodes, connect):
     for node in NODES:
         shell(nodes, node, "systemctl stop etcd_defrag.timer etcd_defrag.service")
     client = connect(stack)
