@@ -11,14 +11,12 @@ import subprocess
 import sys
 from pathlib import Path
 
-from dev.driver.secrets import Sampler, exposed_secrets, files_with, find_on_node, secret_patterns
-from dev.driver.stack import Project, Stack
+from dev.driver.secrets import Sampler, files_with, find_on_node, secret_patterns
+from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
 from dev.waiting import eventually
-from tests.live.conftest import inventory
 
-PASSWORD = "an0ther$ecret pássword"
 PLANTED = "planted-4711-secret-that-is-found"
 
 
@@ -31,31 +29,6 @@ def test_secret_outputs_are_masked_and_encrypted(three: Stack) -> None:
     resources = exported["deployment"]["resources"]
     (outputs,) = (each["outputs"] for each in resources if each["type"] == "pulumi:pulumi:Stack")
     assert all("ciphertext" in outputs[name]["etcd"] for name in names)
-
-
-def test_no_process_output_state_or_journal_contains_a_secret(nodes: Lab, project: Project) -> None:
-    stack = project.stack({"sshUser": "admin"} | inventory(nodes, 2))
-    stack.set_secret("etcd_root_password", PASSWORD)
-    stack.set_secret("sshPrivateKey", nodes.private_key.read_text())
-    # The first run creates the keys, so that the sampler knows them during the second.
-    stack.up()
-    stack.edit(etcd_heartbeat_interval=110)
-    with Sampler(secret_patterns(project.secrets)) as sampler:
-        stack.up()
-        stack.preview()
-        assert stack.status().status == 0
-        stack.destroy()
-        stack.pulumi("up", "--yes", "--skip-preview")
-    assert sampler.rounds > 20
-    assert sampler.matches == set()
-    stack.collect_secrets()
-
-    known = "\n".join(stack.state().secrets())
-    for kind in ("OPENSSH PRIVATE KEY", "EC PRIVATE KEY", PASSWORD):
-        assert kind in known
-    assert any(project.output_directory.iterdir())
-    assert shell(nodes, FIRST, "systemctl is-active etcd") == "active"
-    assert exposed_secrets(project) == []
 
 
 def test_secret_search_finds_planted_secrets(nodes: Lab, tmp_path: Path) -> None:

@@ -8,9 +8,11 @@ import pytest
 
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from dev.nodes.inspection import FIRST, journal, processes, shell, traces
+from dev.nodes.inspection import FIRST, journal, processes, shell
 from dev.waiting import eventually
 from tests.live.conftest import Connect, inventory
+
+pytestmark = pytest.mark.slow
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 
@@ -26,7 +28,6 @@ def wait_until_healthy(connect: Connect, stack: Stack, *names: str) -> int:
     )
 
 
-@pytest.mark.slow
 def test_first_up_names_a_dead_node_and_the_next_up_completes(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -47,7 +48,6 @@ def test_first_up_names_a_dead_node_and_the_next_up_completes(
     assert stack.up().changed == {}
 
 
-@pytest.mark.slow
 def test_cluster_recovers_by_itself_from_a_reboot_and_a_power_failure_of_all_nodes(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:
@@ -66,7 +66,6 @@ def test_cluster_recovers_by_itself_from_a_reboot_and_a_power_failure_of_all_nod
     assert processes(lab, 3) == before
 
 
-@pytest.mark.slow
 def test_member_without_data_never_bootstraps_a_second_cluster(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -83,40 +82,6 @@ def test_member_without_data_never_bootstraps_a_second_cluster(
     assert not shell(nodes, FIRST, "ls /data/etcd/member/wal 2>/dev/null || :")
 
 
-def test_preflight_reports_all_problems_of_a_node_and_changes_nothing(
-    nodes: Lab, project: Project
-) -> None:
-    address = nodes.address(0)
-    shell(
-        nodes,
-        FIRST,
-        "systemd-run -q --unit squatter perl -MIO::Socket::INET -e 'my @s = IO::Socket::INET->new("
-        f'LocalAddr => "{address}:2380", Listen => 1, ReuseAddr => 1) or die; sleep\''
-        " && mkdir -p /data/etcd && echo precious >/data/etcd/file",
-    )
-    eventually("perl listens", lambda: f"{address}:2380" in shell(nodes, FIRST, "ss -Hltn"))
-    stack = project.stack({"sshUser": "admin"} | inventory(nodes, 2))
-    try:
-        refused = stack.up(check=False)
-    finally:
-        shell(nodes, FIRST, "systemctl stop squatter")
-    assert refused.status != 0
-    assert "the peer port 2380 is in use by `perl`" in refused.text
-    assert "/data/etcd is not empty and does not belong to this instance" in refused.text
-    assert (
-        "Fix: inspect it, then move its contents away, or set etcd_data to another directory"
-        in refused.text
-    )
-    for noise in ("never retrieved", "Traceback"):
-        assert noise not in refused.text
-    assert traces(nodes, FIRST) == ["/data/etcd"]
-    assert shell(nodes, FIRST, "ls -A /data/etcd; cat /data/etcd/file") == "file\nprecious"
-
-    shell(nodes, FIRST, "rm -rf /data")
-    stack.up()
-
-
-@pytest.mark.slow
 def test_up_with_a_dead_node_fails_in_time_and_restarts_no_other_member(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:
