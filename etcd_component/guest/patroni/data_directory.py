@@ -12,7 +12,7 @@ from etcd_component.guest.programs.configuration import ProgramConfiguration
 from etcd_component.guest.system import accounts, processes
 from etcd_component.guest.system.accounts import UnixAccount
 
-_WAL_FILE = re.compile(r"(?P<timeline>[0-9A-F]{8})(\.history|[0-9A-F]{16})")
+_WAL_FILE = re.compile(r"(?P<timeline>[0-9A-F]{8})((?P<history>\.history)|[0-9A-F]{16})")
 _PID = re.compile(r"[0-9]{1,9}(?=\n)")
 """The start of a postmaster's `postmaster.pid`. A single-user backend writes a negative ID."""
 _PROGRAM = re.compile(r"postgres|postmaster")
@@ -32,13 +32,16 @@ class DataDirectory(NamedTuple):
         return cls(found.directory("postgresql", "data_dir"), found.installation.account)
 
     def find_timeline(self) -> int:
-        """Return the highest timeline of a file in `pg_wal`; 0 if none can be seen.
+        """Return the highest timeline that `pg_wal` has a history of; 0 if it shows none.
 
-        A promotion writes its history file before any commit, and PostgreSQL never removes that
-        file. A standby fetches it too, even if it has diverged and cannot follow that timeline.
+        A promotion writes its history file before any commit, and only a rewind removes that file.
+        A rewind may leave segments of the discarded timeline, so the lowest segment counts only if
+        there is no history file, as on timeline 1.
         """
-        matches = filter(None, map(_WAL_FILE.fullmatch, self._list("pg_wal") or ()))
-        return max((int(each["timeline"], 16) for each in matches), default=0)
+        files = [*filter(None, map(_WAL_FILE.fullmatch, self._list("pg_wal") or ()))]
+        histories = [int(each["timeline"], 16) for each in files if each["history"]]
+        segments = (int(each["timeline"], 16) for each in files)
+        return max(histories) if histories else min(segments, default=0)
 
     def has_postmaster(self) -> bool:
         """Return whether a postmaster runs on this directory.

@@ -66,7 +66,10 @@ def spawn(data):
     [
         ((FIRST, "archive_status/00000005.history.done", "xlogtemp.99"), 1),
         ((FIRST, "00000002.history"), 2),
-        ((THIRD, "00000002.history", f"{FIRST}.partial"), 3),
+        ((THIRD, "00000003.history", "00000002.history", f"{FIRST}.partial"), 3),
+        ((THIRD,), 3),
+        ((THIRD, FIRST), 1),  # A rewind has left a segment of the timeline that it discarded.
+        ((THIRD, "00000002.history"), 2),
         ((THIRD, "0000001A.history"), 26),
         (("RECOVERYHISTORY",), 0),
         ((), 0),
