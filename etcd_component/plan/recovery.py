@@ -92,6 +92,14 @@ def waits_for_no_server(stack: StackPlan, plan: ClusterPlan) -> bool:
     return classify(stack, plan).has_recovery or _renews_expired(stack, plan)
 
 
+def may_be_recovery(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether the update may recover the cluster, before its restarts are known."""
+    seen = _view(stack, plan)
+    cures = recovers_cluster(stack, plan) or _ends_nospace(seen) or _restores_login(plan, seen)
+    is_urgent = cures or _renews_expired(stack, plan)
+    return plan.may_recover or (is_urgent and not _is_half_created(plan))
+
+
 def is_idle_component(stack: StackPlan) -> bool:
     """Return whether nothing is asked of these clusters, while one of another review may recover.
 

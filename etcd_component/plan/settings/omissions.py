@@ -29,7 +29,7 @@ def refuse_unless_recovery(stack: StackPlan) -> Iterator[Message]:
     """Refuse each omission, or only warn of it if the update may be a recovery."""
     # A refusal for one cluster would also end the recovery of another.
     passes = recovery.is_idle_component(stack) or any(
-        plan.may_recover or recovery.waits_for_no_server(stack, plan) for plan in stack.clusters
+        recovery.may_be_recovery(stack, plan) for plan in stack.clusters
     )
     for plan in stack.clusters:
         if stack.run.may_update(plan.cluster.name):

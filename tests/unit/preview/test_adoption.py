@@ -227,7 +227,7 @@ def test_a_targeted_update_registers_recorded_dependencies_first(site):
 
 def test_no_guard_waits_for_another_when_the_safeguard_is_lifted(site):
     site.up(etcd_safeguard=True)
-    assert "etcd-2-guard" not in site.up().command("etcd-3-guard").depends_on
+    assert "etcd-2-guard" not in site.up(etcd_safeguard=False).command("etcd-3-guard").depends_on
 
 
 def test_no_guard_waits_for_another_after_half_a_destroy(site):
