@@ -64,7 +64,7 @@ def refuse_before_inspection(stack: StackPlan) -> Iterator[Message]:
     """Refuse an adoption or a restore before its inspection sends secrets to such a sudo."""
     inspected = [each for each in list_nodes(stack) if each.prints_secrets]
     yield from _report(stack, inspected, lambda _: True)
-    yield from _refuse_unanswered(stack, inspected, only_late=True)
+    yield from _refuse_unanswered(stack, inspected, "nothing is inspected", only_late=True)
 
 
 def refuse_deletions(stack: StackPlan) -> Iterator[Message]:
@@ -72,19 +72,24 @@ def refuse_deletions(stack: StackPlan) -> Iterator[Message]:
     machines = [*list_deletions(stack)]
     for each in (
         *_report(stack, machines, lambda _: True),
-        *_refuse_unanswered(stack, machines, only_late=stack.run.is_preview),
+        *_refuse_unanswered(stack, machines, "nothing is deleted", only_late=stack.run.is_preview),
     ):
         yield replace(each, is_refusal=not deletions.only_warns(stack))
 
 
 def _refuse_unanswered(
-    stack: StackPlan, recipients: Iterable[Recipient], *, only_late: bool
+    stack: StackPlan, recipients: Iterable[Recipient], outcome: str, *, only_late: bool
 ) -> Iterator[Message]:
     """Refuse each machine whose listing has not answered; `only_late` if it answers SSH."""
     for each in recipients:
         settings = stack.observed.sudo.get(each.account)
         if settings and settings.failure and (settings.is_late or not only_late):
-            text = Coded("sudo-not-listed", "{reason}", reason=settings.objection)
+            text = Coded(
+                "sudo-not-listed",
+                "{outcome}, because its sudo could not be checked: {reason}",
+                outcome=outcome,
+                reason=settings.objection,
+            )
             yield Message.refusal(each.title, text)
 
 

@@ -90,7 +90,7 @@ def test_a_deletion_is_refused_for_the_sudo_of_its_recorded_login(site, monkeypa
     assert (found := refusals()) == [REFUSED]
     assert "log in as root" not in str(*found)
     monkeypatch.setattr(sudo_probe, "ask", lambda *_: SudoSettings(failure="slow", is_late=True))
-    assert refusals()[0] == Code("sudo-not-listed")
+    assert refusals()[0] == Code("sudo-not-listed", outcome="nothing is deleted")
 
 
 def edit_first(model, **fields):
