@@ -387,6 +387,8 @@ def test_client_is_limited_to_its_prefix_and_rejected_after_revocation(
     assert three.preview().changed == {}
     assert_status_is_healthy(three)
     three.write(before)
+    three.edit(etcd_clients={})
     three.up()
+    three.write(before)
     tool(manual).assert_rejected()
     assert processes(lab, COUNT) == running
