@@ -18,6 +18,6 @@ def with_release(stack: Stack, release: str) -> Stack:
             shutil.copy(project.program / name, home / "program")
         for name in ("state", "printed", "program/stacks", "program/.venv"):
             (home / name).symlink_to(project.home / name)
-    if FORMER_DEFAULT in (home / "program/etcd_component/data/checksums.json").read_text():
+    if release in {"0.11", "0.12"} or release not in released.COMMITS:
         project.lab.add_release(FORMER_DEFAULT)
     return dataclasses.replace(stack, project=dataclasses.replace(project, home=home))

@@ -10,7 +10,7 @@ from typing import Final
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.message import Message
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
-from etcd_component.advice.text import Text, aside, parameter
+from etcd_component.advice.text import Text, aside, join, parameter
 from etcd_component.etcd_api.auth import declared_name
 from etcd_component.model import Backup, backup, defrag
 from etcd_component.model.omission import Omission
@@ -67,16 +67,24 @@ def _refuse_removal_of_all(plan: ClusterPlan) -> Iterator[Message]:
     declared = plan.previous.declared
     known = {*map(declared_name, declared.get("users", ())), *declared.get("roles", ())}
     removed = [each for each in plan.access.removed if each.name in known - _TIMER_USERS]
-    for kind in ("client", "user", "role"):
-        name, names = f"etcd_{kind}s", [each.name for each in removed if each.kind == kind]
-        if names and name in plan.cluster.settings.unset:
-            remedy = Remedy(
-                "set {name} as before; or, to remove all, set it to {empty}",
-                name=Edit(name, EditKind.REVERT),
-                empty=_EMPTY,
-            )
-            reason = f"its default would remove {some_of(names)}"
-            yield _problem(plan.place, name, reason, remedy, passes=False)
+    omitted = {
+        name: names
+        for kind in ("client", "user", "role")
+        if (name := f"etcd_{kind}s") in plan.cluster.settings.unset
+        if (names := [each.name for each in removed if each.kind == kind])
+    }
+    for name, names in omitted.items():
+        # A user or a client may need its roles, so they come back together.
+        needed = dict.fromkeys((name, *omitted.keys() & {"etcd_roles"}))
+        reverts = (Remedy("{edit}", edit=Edit(each, EditKind.REVERT)) for each in needed)
+        remedy = Remedy(
+            "set {reverts} as before; or, to remove all, set {name} to {empty}",
+            reverts=join(" and ", reverts),
+            name=parameter(name) if len(needed) > 1 else "it",
+            empty=_EMPTY,
+        )
+        reason = f"its default would remove {some_of(names)}"
+        yield _problem(plan.place, name, reason, remedy, passes=False)
 
 
 def _problem(place: str, name: str, reason: str, remedy: Remedy, *, passes: bool) -> Message:
