@@ -63,8 +63,7 @@ class DatabaseServer:
     @property
     def has_just_stopped(self) -> bool:
         """Whether its key shows a running PostgreSQL, and its data directory shows none."""
-        program = self.program
-        return bool(self.place and program and program.timeline and not program.has_postmaster)
+        return bool(self.place) and self._disk_shows_no_postmaster
 
     @property
     def is_starting(self) -> bool:
@@ -72,9 +71,13 @@ class DatabaseServer:
 
         Patroni also reports `starting` while it tries in vain, but no postmaster runs then.
         """
-        is_down = self.program and self.program.timeline and not self.program.has_postmaster
         state = self.live_key.state if self.live_key else ""
-        return state in {"starting", "restarting"} and not is_down
+        return state in {"starting", "restarting"} and not self._disk_shows_no_postmaster
+
+    @property
+    def _disk_shows_no_postmaster(self) -> bool:
+        """Whether its data directory could be read, as a timeline shows, and has no postmaster."""
+        return bool(self.program and self.program.timeline and not self.program.has_postmaster)
 
     @property
     def timeline(self) -> int:

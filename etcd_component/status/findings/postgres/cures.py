@@ -185,7 +185,7 @@ def _resume_standby_cluster(servers: ScopeServers) -> Cure:
     resume = next(filter(None, (steps.resume(servers, each) for each in servers.present)), None)
     has_served = servers.view.has_served_for(scope.ttl)
     if cure := _bring_back(servers):
-        may_go_on = has_served and all(each.may_be_gone for each in servers.absent)
+        may_go_on = has_served and servers.may_all_absent_be_gone
         alternative = steps.take([resume]) if may_go_on and resume else NO_REMEDY
         return Cure(cure.remedy, f"{cause}; {cure.cause}", alternative)
     if resume and (servers.has_hosts or scope.roster) and not servers.absent:
@@ -214,15 +214,12 @@ def _pass_gate(
 
 def _go_on_without_proof(servers: ScopeServers) -> Remedy:
     """Return the commands that give up the missing servers; none while one of them answers."""
-    if servers.scope.has_pause or servers.is_blocked:
-        is_near = not all(each.may_be_gone for each in servers.absent)
-        commands: Sequence[Step] = (
-            [] if is_near else _start_standbys(servers) or _fail_over(servers)
-        )
-    else:
+    if not (servers.scope.has_pause or servers.is_blocked):
         stopped = [each for each in servers.absent if each.is_stopped]
-        commands = _pause_and_bring_back(servers, stopped) or _fail_over(servers)
-    return _as_alternative(commands)
+        return _as_alternative(_pause_and_bring_back(servers, stopped) or _fail_over(servers))
+    if not servers.may_all_absent_be_gone:
+        return NO_REMEDY
+    return _as_alternative(_start_standbys(servers) or _fail_over(servers))
 
 
 def _as_alternative(commands: Sequence[Step]) -> Remedy:
@@ -238,8 +235,8 @@ def _fail_over(servers: ScopeServers) -> list[Step]:
     keys = [(each, each.live_key) for each in servers.present if each.has_data]
     able = (e for e, key in keys if key and not (key.fails_to_start or servers.is_left_stopped(e)))
     is_pending = not all(each.place for each in able)
-    is_near = not all(each.may_be_gone for each in servers.absent)
-    if is_pending or is_near or not servers.view.has_served_for(servers.scope.ttl):
+    has_served = servers.view.has_served_for(servers.scope.ttl)
+    if is_pending or not (has_served and servers.may_all_absent_be_gone):
         return []
     best = _furthest_ahead([each for each, key in keys if key and not key.is_barred])
     command = steps.failover(servers, best) if best else None

@@ -35,8 +35,7 @@ def pause_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
 
 def resume_without_absent(servers: ScopeServers, leader: DatabaseServer) -> Remedy:
     """Return the resume that is left if the absent servers cannot return."""
-    are_gone = all(each.may_be_gone for each in servers.absent)
-    command = _find_resume(servers, leader) if are_gone else None
+    command = _find_resume(servers, leader) if servers.may_all_absent_be_gone else None
     if not command:
         return NO_REMEDY
     return Remedy("if that is impossible, {resume}", resume=steps.take([command]))

@@ -41,6 +41,11 @@ class ScopeServers:
         return [each for each in self.all if each.is_absent]
 
     @property
+    def may_all_absent_be_gone(self) -> bool:
+        """Whether no absent server shows a sign of life, so that advice may give them up."""
+        return all(each.may_be_gone for each in self.absent)
+
+    @property
     def last(self) -> DatabaseServer | None:
         """The server that `last_name` names; None also if it is one whose name is unknown."""
         return next((each for each in self.all if each.led_last), None)
