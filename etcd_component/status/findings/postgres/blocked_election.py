@@ -14,6 +14,7 @@ from etcd_component.shared.diagnosis.finding_type import (
 from etcd_component.shared.patroni.election_block import HOW_TO_END
 from etcd_component.status.findings.postgres import cures
 from etcd_component.status.findings.postgres.gate import NO_HOSTS
+from etcd_component.status.findings.postgres.measures import Cure
 from etcd_component.status.findings.postgres.servers import ScopeServers, describe_absence
 from etcd_component.status.findings.postgres.starting_over import advise_on_starting_over
 from etcd_component.status.results import StatusFinding
@@ -35,7 +36,7 @@ def block_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
     scope, view = servers.scope, servers.view
     if not servers.is_blocked:
         return
-    cure = cures.Cure(NO_REMEDY) if view.etcd.raised else cures.find_cure(servers)
+    cure = Cure(NO_REMEDY) if view.etcd.raised else cures.find_cure(servers)
     cure = cure or _explain_choice(servers)
     sentences = (
         "its election is blocked since a restore, so that no lagging replica becomes the primary",
@@ -52,7 +53,7 @@ def block_findings(servers: ScopeServers) -> Iterator[StatusFinding]:
     )
 
 
-def _explain_choice(servers: ScopeServers) -> cures.Cure:
+def _explain_choice(servers: ScopeServers) -> Cure:
     """Leave the choice to the reader, who alone knows all servers."""
     scope, view = servers.scope, servers.view
     cause = some_of(map(describe_absence, servers.absent))
@@ -60,4 +61,4 @@ def _explain_choice(servers: ScopeServers) -> cures.Cure:
     is_group = view.needed_prefix(scope) != scope.prefix
     steps = HOW_TO_END.format(group=f" --group {scope.prefix.split('/')[-2]}" if is_group else "")
     prepare = f"on a database server, begin as root with `{FIND_CONFIGURATION}`"
-    return cures.Cure(by_hand(Action.DECIDE, f"{prepare}; then {steps}"), cause)
+    return Cure(by_hand(Action.DECIDE, f"{prepare}; then {steps}"), cause)

@@ -18,6 +18,7 @@ from etcd_component.shared.patroni.scope import Scope
 from etcd_component.status.database_server import DatabaseServer
 from etcd_component.status.findings.postgres import cures
 from etcd_component.status.findings.postgres.gate import find_proof
+from etcd_component.status.findings.postgres.measures import Cure
 from etcd_component.status.findings.postgres.servers import ScopeServers
 from etcd_component.status.findings.postgres.starting_over import advise_on_starting_over
 from etcd_component.status.findings.postgres.view import PostgresView, is_plain
@@ -112,7 +113,7 @@ def has_no_client(scope: Scope, view: PostgresView) -> bool:
 
 def _report_outage(kind: FindingType, problem: str, servers: ScopeServers) -> StatusFinding:
     scope, view = servers.scope, servers.view
-    cure = _find_cure(kind, servers) or cures.Cure(NO_REMEDY)
+    cure = _find_cure(kind, servers) or Cure(NO_REMEDY)
     remedy = cure.remedy or _advise_without_cure(kind, servers)
     alternative = cure.alternative or advise_on_starting_over(servers)
     running = [at for at, each in view.running_patronis if each.prefix == scope.prefix]
@@ -136,7 +137,7 @@ def _advise_without_cure(kind: FindingType, servers: ScopeServers) -> Remedy:
     return Remedy("{look}; {revive}", look=look, revive=revive)
 
 
-def _find_cure(kind: FindingType, servers: ScopeServers) -> cures.Cure | None:
+def _find_cure(kind: FindingType, servers: ScopeServers) -> Cure | None:
     """Return the cure that the keys and the servers show, unless etcd would not store its keys."""
     scope, view = servers.scope, servers.view
     if view.etcd.raised or (kind in CUT_OFF and has_no_client(scope, view)):

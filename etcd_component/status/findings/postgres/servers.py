@@ -1,6 +1,6 @@
 """The facts about a scope's servers, from its keys and from the machines in `hosts`."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
@@ -10,6 +10,7 @@ from etcd_component.shared.protocol.delivery import ClientProgram, DeliveryRepor
 from etcd_component.ssh.diagnosis.failures import Failure, Kind
 from etcd_component.status.database_server import DatabaseServer
 from etcd_component.status.findings.postgres.view import PostgresView
+from etcd_component.text.words import some_of
 
 
 @dataclass(frozen=True)
@@ -34,6 +35,11 @@ class ScopeServers:
     def present(self) -> list[DatabaseServer]:
         """The servers whose Patroni takes part in the scope."""
         return [each for each in self.all if not each.is_absent]
+
+    @property
+    def present_with_data(self) -> list[DatabaseServer]:
+        """Those of the present servers that may have commits."""
+        return [each for each in self.present if each.has_data]
 
     @property
     def absent(self) -> list[DatabaseServer]:
@@ -170,6 +176,11 @@ class ScopeServers:
 
     def _if_renewed(self, member: Server) -> Server | None:
         return None if self.scope.is_silent(member) else member
+
+
+def describe_absences(servers: Iterable[DatabaseServer]) -> str:
+    """Return why these servers count as absent; of many, only the first few."""
+    return some_of(map(describe_absence, servers))
 
 
 def describe_absence(server: DatabaseServer) -> str:
