@@ -94,8 +94,7 @@ def waits_for_no_server(stack: StackPlan, plan: ClusterPlan) -> bool:
 
 def may_be_recovery(stack: StackPlan, plan: ClusterPlan) -> bool:
     """Return whether the update may recover the cluster, before its restarts are known."""
-    seen = _view(stack, plan)
-    cures = recovers_cluster(stack, plan) or _ends_nospace(seen) or _restores_login(plan, seen)
+    cures = _cures_cluster(stack, plan) or _restores_login(plan, _view(stack, plan))
     is_urgent = cures or _renews_expired(stack, plan)
     return plan.may_recover or (is_urgent and not _is_half_created(plan))
 
@@ -124,7 +123,7 @@ def classify(stack: StackPlan, plan: ClusterPlan) -> ClassifiedSteps:
     rejoining = plan.rejoining if _may_have_alarm(seen, CORRUPT) else []
     # A rejoin is a repair, which can run ahead of the other steps, except for these.
     early = stopping & {*names_of(plan.moving), *replaced_members(stack)}
-    is_cure = recovers_cluster(stack, plan) or _ends_nospace(seen) or bool(rejoining and early)
+    is_cure = _cures_cluster(stack, plan) or bool(rejoining and early)
     if is_cure:
         excused = [each for each in plan.members.values() if _cure_stops(stack, plan, each)]
     else:
@@ -202,6 +201,11 @@ def is_access_edit(plan: ClusterPlan, *, except_root: bool = False) -> bool:
         needs.discard(table.ROOT_PASSWORD)
     # A destroy has deleted the records with which an edit could be told from its own undoing.
     return bool(needs) and not (plan.unfinished_destroy or logins.finishes_edit(plan))
+
+
+def _cures_cluster(stack: StackPlan, plan: ClusterPlan) -> bool:
+    """Return whether the update brings back service or writes, whichever members it restarts."""
+    return recovers_cluster(stack, plan) or _ends_nospace(_view(stack, plan))
 
 
 def _ends_nospace(seen: PatroniView) -> bool:
