@@ -5,7 +5,7 @@ import shutil
 
 from dev import released
 from dev.driver.stack import Stack
-from dev.lab.releases import FORMER_DEFAULT
+from dev.lab.releases import FORMER_DEFAULT, PROGRAMS_WITH_FORMER_DEFAULT
 
 
 def with_release(stack: Stack, release: str) -> Stack:
@@ -18,6 +18,6 @@ def with_release(stack: Stack, release: str) -> Stack:
             shutil.copy(project.program / name, home / "program")
         for name in ("state", "printed", "program/stacks", "program/.venv"):
             (home / name).symlink_to(project.home / name)
-    if release in {"0.11", "0.12"} or release not in released.COMMITS:
+    if release in PROGRAMS_WITH_FORMER_DEFAULT or release not in released.COMMITS:
         project.lab.add_release(FORMER_DEFAULT)
     return dataclasses.replace(stack, project=dataclasses.replace(project, home=home))

@@ -48,7 +48,10 @@ default.
 """
 
 FORMER_DEFAULT = "3.7.3"
-"""The default of the releases 0.11 and 0.12. Only tests that run their programs build it."""
+"""The default of `PROGRAMS_WITH_FORMER_DEFAULT`. Only tests that run those programs build it."""
+
+PROGRAMS_WITH_FORMER_DEFAULT = ("0.11", "0.12")
+"""The releases of this project that install `FORMER_DEFAULT` unless a stack names a version."""
 
 ADOPTED = ("3.5.11", "3.5.16")
 """The oldest release that can be adopted, and that of Debian 13. Only slow tests build them."""
