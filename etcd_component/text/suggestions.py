@@ -3,6 +3,8 @@
 from collections.abc import Iterable
 from typing import Final
 
+from etcd_component.advice.text import capitalise, change_in_both
+
 _FILLERS: Final = frozenset(
     [
         "backend",
@@ -54,6 +56,16 @@ def hint(name: object, known: Iterable[str], otherwise: str) -> str:
     """Return the fix for an unknown name: `did you mean …?`, or `otherwise` if none is close."""
     suggestion = closest(name, known)
     return f"did you mean {suggestion}?" if suggestion else otherwise
+
+
+def extend_fix(fix: str, rest: str) -> str:
+    """Append `rest`, which begins with its punctuation, to a fix that may be a suggestion.
+
+    A question mark ends the sentence, so `rest` then loses that punctuation and begins a new one.
+    """
+    if not fix.endswith("?"):
+        return fix + rest
+    return fix + " " + capitalise(change_in_both(lambda words: words.lstrip(".,; "), rest))
 
 
 def is_one_typo(name: str, known: str) -> bool:

@@ -21,7 +21,7 @@ from etcd_component.inventory.schema.entries import read_fields
 from etcd_component.inventory.schema.login_fields import LOGIN
 from etcd_component.inventory.values import Located, format_value, network
 from etcd_component.model.errors import Diagnostics, InvalidValue
-from etcd_component.text.suggestions import closest, hint
+from etcd_component.text.suggestions import closest, extend_fix, hint
 
 MAX_SERVERS: Final = 1000
 """The limit on the servers of one client."""
@@ -175,11 +175,11 @@ def _warn_of_unknown_groups(
     for name in names:
         group = closest(name.value, others.groups)
         if group or is_beside_group:
-            fix = f"did you mean the group {group}?" if group else "correct the group's name."
+            fix = f"did you mean the group {group}?" if group else "correct the group's name"
+            fix = extend_fix(fix, ". If it is a machine, list it in any group")
             diagnostics.warn(
-                f"{name.location}: there is no group {format_value(name.value)}, so it is"
-                " taken for a"
-                f" machine; {fix} If it is a machine, list it in any group"
+                f"{name.location}: there is no group {format_value(name.value)}, so it is taken"
+                " for a machine; " + fix
             )
 
 

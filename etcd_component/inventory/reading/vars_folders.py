@@ -26,7 +26,7 @@ from etcd_component.model.errors import (
     InvalidInventory,
 )
 from etcd_component.ssh.workstation import loaded_files
-from etcd_component.text.suggestions import hint
+from etcd_component.text.suggestions import extend_fix, hint
 from etcd_component.text.yaml_nodes import MAX_DEPTH, SPLIT, Budget, file_error
 
 GROUPS: Final = "group_vars"
@@ -288,7 +288,7 @@ def with_opt_out_advice(error: ConfigurationError, file: Path) -> ConfigurationE
     if not (error.location.startswith(folders) or error.location == str(file.parent)):
         return error
     switch = f". If {GROUPS} and {HOSTS} are only for other programs, set etcd:varsFolders to false"
-    return replace(error, fix=error.fix + switch)
+    return replace(error, fix=extend_fix(error.fix, switch))
 
 
 def warn_of_others(project: Path, file: Path | None, diagnostics: Diagnostics) -> None:

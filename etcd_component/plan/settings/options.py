@@ -12,6 +12,7 @@ from etcd_component.inventory.option_faults.fault import Config, OptionFault
 from etcd_component.inventory.option_faults.search import find_faults
 from etcd_component.plan.types import ClusterPlan, StackPlan
 from etcd_component.render import yaml_text
+from etcd_component.text.suggestions import extend_fix
 
 
 def refuse_unworkable(stack: StackPlan) -> Iterator[Message]:
@@ -32,7 +33,7 @@ def refuse_unworkable(stack: StackPlan) -> Iterator[Message]:
             is_warning = goes_on or _is_installed(plan, fault, config)
             fix = fault.fix or "delete it"
             if has_members and not is_warning:
-                fix += ", or undo that edit"
+                fix = extend_fix(fix, ", or undo that edit")
             yield Message.refusal(
                 plan.place, _describe(fault), by_hand(Action.OTHER, fix), only_warns=is_warning
             )

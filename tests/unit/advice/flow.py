@@ -11,7 +11,7 @@ _MESSAGE_FIELDS = {"problem", "fix"}
 """Of errors and findings."""
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
 _PASS_ON = {"str", "sorted", "list", "tuple", "filter", "next", "fromkeys"}
-_PASS_ON |= {"join_words", "inflect", "sentence", "change_in_both", "hint"}
+_PASS_ON |= {"join_words", "inflect", "sentence", "change_in_both", "hint", "extend_fix"}
 """Functions whose result has the terms of their arguments."""
 _KEEP_COMMANDS = {*_MAKERS, "Manual", "capitalise", "render", "render_for_arguments"}
 _COMMAND_FIELD = re.compile(r"\{(pulumi|etcd-cluster):")

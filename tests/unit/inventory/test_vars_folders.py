@@ -251,6 +251,12 @@ def test_an_unusable_parameter_is_an_error_with_a_way_out(tmp_path, path, text, 
     assert inventory.load(settings.get, {}, offline=True).clusters
 
 
+def test_the_way_out_follows_a_suggestion_without_a_full_stop(tmp_path):
+    file = write(tmp_path, {FILE: ONE, "group_vars/etcd": "etcd_qouta: 4GiB"})
+    with pytest.raises(InvalidInventory, match=r"did you mean etcd_quota\? If group_vars and"):
+        load(file)
+
+
 def test_a_playbooks_variable_that_resembles_a_parameter_is_no_typo(loaded):
     assert loaded({}, ONE + "all: {vars: {ec2_zone: a, env_no_proxy: b}}")[1] == []
 

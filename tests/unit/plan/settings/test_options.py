@@ -232,6 +232,12 @@ def test_a_recovery_is_refused_a_new_option_too(written):
     assert str(refusal).endswith("or undo that edit")
 
 
+def test_the_undo_follows_a_suggestion_as_a_sentence_of_its_own():
+    misspelt = declared({SUITES: [RSA[:-1]]})
+    (refusal,) = refuse_unworkable(stack_plan_of(after_update_to(declared({})), misspelt))
+    assert str(refusal).endswith(f"did you mean {RSA}? Or undo that edit")
+
+
 @pytest.mark.parametrize(
     ("written", "is_refused"),
     [
