@@ -32,7 +32,7 @@ LAB, SUBNET = lab_of_this_process(os.environ.get("ETCD_TEST_LAB", "test:10.10.11
 NODES = 5
 LONG = (
     *("delivery", "story_patroni_guards", "story_patroni_changes", "story_repairs", "story_losses"),
-    *("story_users", "story_certificates", "story_interruptions", "story_secrets"),
+    *("story_users", "story_certificates", "story_secrets"),
     *("story", "walk", "pairs", "patroni", "readme", "released", "addresses"),
     *("disasters", "patroni_edits", "members", "members_interrupted"),
     *("move_patroni", "cert_logins_later", "kubernetes", "zones", "adopt_upgrade", "slow_link"),

@@ -7,10 +7,11 @@ from tests.live.status import read_status
 
 def no_target_is_blamed_after_a_restore_of_lost_data(stack, nodes, connect):
     connect(stack)("put", "/before", "1")
-    backup = back_up(nodes)
+    backup, before = back_up(nodes), keys(connect(stack))
     for number in range(FIRST, FIRST + 3):
         shell(nodes, number, "systemctl stop etcd; truncate -s 9000 /data/etcd/member/snap/db")
     stack.edit(etcd_restore={"from": backup, "number": 1})
     assert "the current data cannot be backed up" in stack.up().text
-    assert keys(connect(stack)) == ["/before"]
+    assert keys(connect(stack)) == before
+    assert "/before" in before
     assert ("", "backup-failed") not in read_status(stack.patient).findings

@@ -10,7 +10,9 @@ PASSWORD = "an0ther$ecret pássword"
 
 def no_process_output_state_or_journal_contains_a_secret(stack, nodes, project):
     """An earlier update has created the keys, so the sampler knows them."""
-    stack.edit(etcd_heartbeat_interval=110)
+    stack.write(stack.config | {"sshUser": "admin"})
+    stack.set_secret("etcd_root_password", PASSWORD)
+    stack.edit(etcd_heartbeat_interval=110, etcd_root_password_generation=2)
     with Sampler(secret_patterns(project.secrets)) as sampler:
         stack.up()
         stack.preview()

@@ -95,3 +95,5 @@ def status_reports_drift_and_etcd_repair_reverts_it(stack, nodes, connect):
     assert processes(nodes, 3)[1:] == before[1:]
     assert stack.up().changed == {}
     connect(stack).assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
+    shell(nodes, FIRST + 2, "rm /etc/systemd/system/etcd.service.d/nice.conf")
+    shell(nodes, FIRST + 2, "systemctl daemon-reload")

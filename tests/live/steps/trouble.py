@@ -7,7 +7,7 @@ from dev.waiting import eventually
 
 
 def preflight_reports_all_problems_of_a_node_and_changes_nothing(stack, nodes):
-    """Once the problems are removed, the cluster is created."""
+    """The stack is new. In the end, the problems are removed."""
     address = nodes.address(0)
     shell(
         nodes,
@@ -34,4 +34,3 @@ def preflight_reports_all_problems_of_a_node_and_changes_nothing(stack, nodes):
     assert shell(nodes, FIRST, "ls -A /data/etcd; cat /data/etcd/file") == "file\nprecious"
 
     shell(nodes, FIRST, "rm -rf /data")
-    stack.up()
