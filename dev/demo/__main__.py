@@ -4,9 +4,9 @@ import sys
 from contextlib import suppress
 from pathlib import Path
 
-from dev.clients.patroni import LINK, PATRONI, Pair
-from dev.clients.patroni_layouts import DIRECTORY
+from dev.clients.patroni import Pair
 from dev.demo import stack_file
+from dev.demo.stack_file import LAYOUT
 from dev.lab import Lab, LabError
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
@@ -17,7 +17,7 @@ _NEXT = """
 Patroni and PostgreSQL are on {first} and {second}. To see them, type:
 
   make status{stack}
-  .venv/bin/python -m dev.lab exec {first} -- patronictl -c {configuration} list
+  .venv/bin/python -m dev.lab exec {first} -- patronictl -c {config} list
 
 To see a delivery, add `password_generation: 2` to their client in {file}, and type:
 
@@ -52,15 +52,15 @@ def undeclare(_: Pair, file: Path) -> None:
 def boot(pair: Pair, _: Path) -> None:
     """Have the servers running. A new one has a Patroni that lacks only its DCS."""
     pair.lab.up_with_postgres(*pair.numbers)
-    if not _both(pair, f"test -s {DIRECTORY.file}"):
-        pair.configure((DIRECTORY, DIRECTORY), failsafe_mode=True)
+    if not _both(pair, f"test -s {LAYOUT.file}"):
+        pair.configure((LAYOUT, LAYOUT), failsafe_mode=True)
 
 
 def start(pair: Pair, file: Path) -> None:
     """Start Patroni after its first delivery. One that the user has stopped stays stopped."""
     if _both(pair, "systemctl -q is-enabled patroni"):
         return
-    if not _both(pair, f"test -e {LINK}"):
+    if not _both(pair, f"grep -q ^etcd3: {LAYOUT.file}"):
         raise LabError(
             "Patroni is not started, because a server lacks its files. See the warnings above, and"
             f" check that `hosts` in {file} has {' and '.join(pair.addresses)}."
@@ -73,7 +73,7 @@ def explain(pair: Pair, file: Path) -> None:
     """Say what to type next."""
     (first, second), name = pair.addresses, file.stem.removeprefix("Pulumi.")
     stack = "" if name == "three" else f" STACK={name}"
-    _say(_NEXT.format(first=first, second=second, stack=stack, file=file, configuration=PATRONI))
+    _say(_NEXT.format(first=first, second=second, stack=stack, file=file, config=LAYOUT.file))
 
 
 def release(pair: Pair, file: Path) -> None:

@@ -9,10 +9,13 @@ from typing import NamedTuple
 
 import yaml
 
+from dev.clients.patroni_layouts import DEBIAN
 from dev.lab import LabError
 
 NUMBERS = (40, 41)
 """The servers follow the nodes that members and the monitor can have. scripts/lab.sh knows them."""
+LAYOUT = DEBIAN
+"""Their Patroni reads a single file, as most do."""
 
 _SERVER = re.compile(rf"^[^#\n]*\b10\.\d+\.\d+\.({'|'.join(map(str, NUMBERS))})\b", re.MULTILINE)
 _NAME = "pg-main"
@@ -29,7 +32,10 @@ def with_client(text: str, addresses: Sequence[str]) -> str:
     """Add the client, unless the text names a server. Raises LabError if it has no place."""
     if _SERVER.search(text):
         return text
-    fields = f"kind: patroni\nprefix: /pg/main/\nhosts: [{', '.join(addresses)}]\n"
+    fields = (
+        f"kind: patroni\nprefix: /pg/main/\nhosts: [{', '.join(addresses)}]\n"
+        f"config: {LAYOUT.file}\n"
+    )
     added = f"{_NAME}:\n{textwrap.indent(fields, '  ')}"
     siblings = _entries(text, _VARS)
     if _CLIENTS in siblings:

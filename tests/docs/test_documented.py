@@ -105,7 +105,7 @@ def test_the_tour_of_the_lab():
 def test_the_quickstart_and_the_tasks():
     todo = documented.quickstart_and_tasks(SUBNET)
     assert outline(todo) == (
-        "uv init cd up export status edit preview> up status> edit "
+        "uv init cd up export status> edit preview> up status> edit "
         "up client client client> tool tool> defrag backup edit up edit up "
         "monitoring edit up destroy stack"
     )

@@ -11,7 +11,6 @@ from dev.demo import stack_file
 from dev.driver.stack import lab_stack_text
 from etcd_component.inventory.stack_config import BuildContext
 from tests.live.readme import Step, missing_output, script, steps
-from tests.screens import golden
 from tests.support.instructions import documented
 from tests.unit.helpers.model.loading import load_clusters
 
@@ -127,12 +126,9 @@ README = (ROOT / "README.md").read_text()
 
 
 def test_the_first_screen_has_the_commands_to_install_run_and_test():
-    screen = "\n".join(README.splitlines()[:32])
-    lab, own_machines = re.findall(r"```\w+\n(.*?)```", screen, re.DOTALL)
-    assert lab == "make up\nmake test\n"
+    screen = "\n".join(README.splitlines()[:25])
+    assert re.findall(r"```\w+\n(.*?)```", screen, re.DOTALL) == ["make up\nmake test\n"]
     assert "`uv run pytest`" in screen
-    install, *_, up = own_machines.splitlines()
-    assert (install, up) == ("uv tool install .", "etcd-cluster up")
 
 
 def test_the_stack_file_is_that_of_the_lab(context):
@@ -149,22 +145,9 @@ def test_the_lines_of_the_client_are_those_that_the_lab_adds():
     assert shown + client == stack_file.with_client(shown, servers)
 
 
-def test_the_screens_are_the_golden_files_with_their_commands():
-    found = re.findall(r"(?s)\n\n([^\n]+)\n\n<!-- screen (\S+) -->\n```text\n(.*?)```", README)
-    assert [name for _, name, _ in found] == ["status", "refused-edit"]
-    for introduction, name, shown in found:
-        (command,) = re.findall("`(etcd-cluster .*?)`", introduction)
-        assert f"$ {command}\n{shown}" == golden.screens()[name], f"copy {name}.txt to the README"
-
-
-def test_the_primary_that_the_text_names_leads_in_the_status():
-    (primary,) = re.findall(r"primary here is `(\w+)`", README)
-    assert re.search(rf"scope +leader .*\n +main +{primary} ", README)
-
-
 def test_every_output_is_compared_with_a_real_one_and_has_no_gaps():
     outputs = re.findall(r"(?s)([^\n]*)\n```text\n(.*?)```", README)
-    assert {marker.split()[1] for marker, _ in outputs} == {"output", "screen"}
+    assert {marker.split()[1] for marker, _ in outputs} == {"output"}
     assert [text for _, text in outputs if "..." in text] == []
 
 
@@ -179,10 +162,8 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
         return f"{found[1]} {found[2].replace('x', 'times')}"
 
     assert figures == [
-        median("an update without a change"),
-        median("the status"),
         median("create"),
-        median("create / plain ssh"),
+        median("an update without a change"),
         median("one setting changed"),
         median("longest gap between writes", below="one setting changed"),
         median("minor upgrade, 3.6 to 3.7"),

@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
-from dev.clients.patroni import LINK, Pair
-from dev.demo.stack_file import NUMBERS
+from dev.clients.patroni import Pair
+from dev.demo.stack_file import LAYOUT, NUMBERS
 from dev.driver.stack import lab_stack_text
 from dev.lab import Lab
 from tests.live.conftest import LAB, SUBNET
@@ -37,13 +37,13 @@ def test_the_servers_stay_until_the_lab_is_taken_down(tmp_path):
         assert "PostgreSQL: healthy" in run(status)
         assert "Leader" in run(members)
         with same_primary(pair):
-            first = pair.run_on_both(f"cat {LINK}")
+            first = pair.run_on_both(f"cat {LAYOUT.file}")
             file.write_text(f"{file.read_text()}            password_generation: 2\n")
             run(update)
-            second = pair.run_on_both(f"cat {LINK}")
+            second = pair.run_on_both(f"cat {LAYOUT.file}")
             assert {*first}.isdisjoint(second)
             run("make up PATRONI=1")
-            assert pair.run_on_both(f"cat {LINK}") == second
+            assert pair.run_on_both(f"cat {LAYOUT.file}") == second
 
         run("make destroy")
         assert [node.number for node in pair.lab.nodes()] == [10, 11, 12]

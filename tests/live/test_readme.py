@@ -45,7 +45,7 @@ def tour_after_make_up_and_under_patroni(subnet, delivered):
         preview,
         Step("etcd-cluster status", status),
         Step(
-            r"sed -i 's/etcd_clients:/& {}/; /pg-main:/,/hosts: \[/d' stacks/Pulumi.three.yaml",
+            r"sed -i 's/etcd_clients:/& {}/; /pg-main:/,/config: /d' stacks/Pulumi.three.yaml",
         ),
         Step("! etcd-cluster up --yes", (refusal,)),
     ]
@@ -83,7 +83,7 @@ def test_commands_in_readme_and_operations_print_the_documented_output(nodes, us
     screen = user.types(f"{enter}; {up}", UNLOCK, ("Update the stack prod?", "y"))
     assert "formed a new cluster" in "".join(screen.splitlines()[-20:])
     unlock, status, *tasks = todo[4:]
-    user.follows([unlock, replace(status, output=HEALTHY), *tasks])
+    user.follows([unlock, replace(status, output=(*status.output, "No drift.")), *tasks])
     assert not (user.home / ".pulumi/credentials.json").exists()
 
 

@@ -24,7 +24,12 @@ THREE = lab_stack_text("three", "10.10.10")
 def test_the_client_comes_once_and_goes_without_a_trace(more):
     text = with_client(THREE + more, SERVERS)
     clients = yaml.safe_load(text)["config"]["etcd:inventory"]["etcd"]["vars"]["etcd_clients"]
-    assert clients["pg-main"] == {"kind": "patroni", "prefix": "/pg/main/", "hosts": SERVERS}
+    assert clients["pg-main"] == {
+        "kind": "patroni",
+        "prefix": "/pg/main/",
+        "hosts": SERVERS,
+        "config": "/etc/patroni/config.yml",
+    }
     edited = text.replace("pg-main:", "pg-2:\n            password_generation: 2")
     assert with_client(edited, SERVERS) == edited
     assert without_client(edited) == THREE + more
