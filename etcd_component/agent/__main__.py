@@ -29,10 +29,7 @@ def main() -> int:
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(encoding="utf-8", errors="backslashreplace")
-    from etcd_component.shared.values.deferred_methods import defer_methods
-
-    with defer_methods():
-        return _run_program()
+    return _run_program()
 
 
 def _run_program() -> int:

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 from etcd_component.cli import project
-from etcd_component.shared.values.deferred_methods import defer_methods
 from etcd_component.state import backend
 from etcd_component.state.backend import StackQuery
 
@@ -38,7 +37,7 @@ def prepare(name: str, function: str, arguments: Mapping[str, Any]) -> Iterator[
     """
     module, _, function = function.partition(".")
     queries = _find_queries(name, arguments)
-    with backend.read_ahead(arguments.get("stack") or "", queries), defer_methods():
+    with backend.read_ahead(arguments.get("stack") or "", queries):
         with _without_garbage_collection():
             imported = importlib.import_module(f"{__package__}.commands.{module}")
         yield getattr(imported, function)

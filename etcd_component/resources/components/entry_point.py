@@ -7,8 +7,6 @@ from typing import Final
 
 import pulumi
 
-from etcd_component.shared.values.deferred_methods import defer_methods
-
 _ERROR_ALREADY_SHOWN: Final = 32
 """After this exit code, Pulumi adds no error of its own."""
 
@@ -30,8 +28,7 @@ def run_as_main(program: Callable[[], object]) -> None:
     gc.set_threshold(200_000)
     atexit.register(gc.freeze)
     try:
-        with defer_methods():
-            program()
+        program()
     except pulumi.RunError as refusal:
         pulumi.error(str(refusal))
         raise SystemExit(_ERROR_ALREADY_SHOWN) from None
