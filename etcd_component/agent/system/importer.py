@@ -10,7 +10,7 @@ import fcntl
 import marshal
 import os
 import sys
-from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from importlib.machinery import ModuleSpec
 from importlib.util import MAGIC_NUMBER
 from types import CodeType, ModuleType
 
@@ -40,8 +40,6 @@ class Importer:
 
     def find_spec(self, name: str, *_: object) -> "ModuleSpec | None":
         """Return how to load a module; None if it is not in the archive."""
-        if name == "inspect":
-            return _deferred_spec(name)
         entry = self._entry(name)
         if not entry:
             return None
@@ -122,23 +120,6 @@ def _entries(file: int) -> dict[str, tuple[int, int]]:
 
 def _number(content: bytes, at: int, size: int = 2) -> int:
     return int.from_bytes(content[at : at + size], "little")
-
-
-def _deferred_spec(name: str) -> "ModuleSpec | None":
-    """Return how to run a module of the standard library at its first use.
-
-    `dataclasses` imports `inspect`, which takes a tenth of a short run. Most Pythons then use it
-    only for a class without a docstring.
-    """
-    spec = PathFinder.find_spec(name)
-    if spec and isinstance(spec.loader, SourceFileLoader):
-        spec.loader = _DeferringLoader(name, spec.loader.path)
-    return spec
-
-
-class _DeferringLoader(SourceFileLoader):
-    def exec_module(self, module: ModuleType) -> None:
-        module.__class__ = _Unused
 
 
 class _Unused(ModuleType):
