@@ -105,7 +105,7 @@ ANSWERS = {
     ],
     "patroni/supported-versions-of-patroni": ["is patroni 3.2 compatible"],
     "patroni/vip-manager": ["set up vip-manager"],
-    "readme/try-it-without-machines": ["try it on my laptop"],
+    "readme/try-it-in-a-lab": ["try it on my laptop"],
     "reboot": [
         "kernel patching",
         "OS patching without downtime",
