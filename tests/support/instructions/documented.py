@@ -176,9 +176,12 @@ def reboot() -> list[str]:
 
 
 def restore_of_an_older_backup() -> list[str]:
-    """The blocks that list backups, edit the inventory, pause Patroni, restore and resume."""
-    *todo, _ = _blocks("emergencies/restore.md#restore-yesterdays-backup", "shell|yaml")
-    return [*todo, _blocks("emergencies/restore.md#after-any-restore")[0]]
+    """The steps that list backups, edit the inventory, pause Patroni, restore and resume."""
+    link = "emergencies/restore.md#restore-yesterdays-backup"
+    edit, pause, _ = _blocks(link, "shell|yaml")
+    show, apply = _inline(link, "etcd-cluster backups"), _inline(link, "etcd-cluster up")
+    resume = _inline("emergencies/restore.md#after-any-restore", "patronictl resume")
+    return [f"{show}\n", edit, pause, f"{apply}\n", f"{resume}\n"]
 
 
 def health_from_a_database_server(member: str) -> str:
