@@ -3,7 +3,6 @@
 import argparse
 import fcntl
 import json
-import os
 import sys
 import tempfile
 from collections.abc import Callable, Mapping
@@ -80,7 +79,6 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument(
         "--against",
         metavar="COMMIT",
-        default=os.environ.get("AGAINST") or None,
         help="also measure a release or a commit:"
         " the life, bucket, commands, fleet, preinstalled, scopes, servers or transports",
     )
@@ -97,7 +95,6 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument(
         "--fleet",
         metavar="NODES",
-        default=os.environ.get("FLEET"),
         help="instead, measure clusters of three in one stack and in many, up to this many nodes;"
         " with a list such as 3,30, only one stack of each of these sizes",
     )
@@ -105,65 +102,58 @@ def _arguments() -> argparse.Namespace:
         "--backup",
         type=int,
         metavar="MIB",
-        default=int(os.environ.get("BACKUP") or 0),
+        default=0,
         help="instead, back up and restore a cluster with a database of that size",
     )
     parser.add_argument(
         "--defrag",
         type=int,
         metavar="MIB",
-        default=int(os.environ.get("DEFRAG") or 0),
+        default=0,
         help="instead, defragment a cluster with a database of that size under Patroni",
     )
     parser.add_argument(
         "--inventories",
         action="store_true",
-        default=bool(os.environ.get("INVENTORIES")),
         help="instead, measure the load of large inventories; needs no lab",
     )
     parser.add_argument(
         "--commands",
         action="store_true",
-        default=bool(os.environ.get("COMMANDS")),
         help="instead, measure each everyday command, and previews and updates without a change",
     )
     parser.add_argument(
         "--scopes",
         action="store_true",
-        default=bool(os.environ.get("SCOPES")),
         help="instead, measure the status and a rollout with many scopes of Patroni, or many keys",
     )
     parser.add_argument(
         "--servers",
         action="store_true",
-        default=bool(os.environ.get("SERVERS")),
         help="instead, measure an update without a change: alone, under Patroni, and with `hosts`",
     )
     parser.add_argument(
         "--transports",
         action="store_true",
-        default=bool(os.environ.get("TRANSPORTS")),
         help="instead, measure a create and a rolling change with each SSH transport",
     )
     parser.add_argument(
         "--preinstalled",
         action="store_true",
-        default=bool(os.environ.get("PREINSTALLED")),
         help="instead, measure a create of three members with etcd preinstalled and no backups",
     )
     parser.add_argument(
         "--bucket",
         action="store_true",
-        default=bool(os.environ.get("BUCKET")),
         help="instead, measure a create whose state is in a distant bucket, plain and compressed",
     )
     parser.add_argument(
         "--users",
         type=int,
-        default=int(os.environ.get("USERS") or 0),
+        default=0,
         help="instead, measure a cluster with that many users, and with a tenth of them",
     )
-    parser.add_argument("--runs", type=int, default=int(os.environ.get("BENCH_RUNS", "3")))
+    parser.add_argument("--runs", type=int, default=3, help="how often to measure (default: 3)")
     arguments = parser.parse_args()
     try:
         if arguments.against:

@@ -32,6 +32,7 @@ _ROWS = (
     ("  writes acknowledged", "change writes", ""),
     ("  longest gap before it", "change idle gap", "ms"),
     ("  peak memory", "change memory", "MiB"),
+    ("the same without clients", "quiet change", "s"),
     *rows_of("three grow to five", "grow"),
     *rows_of("five shrink to three", "shrink"),
     *rows_of("a dead machine is replaced", "replace"),
@@ -103,6 +104,9 @@ def _steps(site: Site, size: int, *, is_whole: bool) -> Iterator[Figures]:
         yield {"no change": site.up_with_preview().seconds}
     if is_whole:
         yield {"status": site.command("status").seconds}
+    site.configure(size, None, **CHANGE)
+    with site.restarting(size):
+        yield {"quiet change": site.up_with_preview().seconds}
     with site.lab.delayed_ssh(_ROUND_TRIP_MS):
         yield {"far create": _create(site, size)}
     if size == SIZE and is_whole:
