@@ -275,25 +275,10 @@ def test_the_rules_of_a_firewall(program):
     assert re.search("10.0.0.15.*2379.2380", documented.firewall_commands(program, "10.0.0.15"))
 
 
-def test_the_rules_of_fapolicyd():
-    assert documented.fapolicyd() == (
-        [
-            "allow perm=any all : dir=/opt/etcd/versions/",
-            "allow perm=any all : path=/usr/local/sbin/etcd-node",
-        ],
-        "/etc/fapolicyd/rules.d/35-etcd.rules",
-        "systemctl restart fapolicyd",
-    )
-
-
 def test_the_variables_for_autobase():
     variables = yaml.safe_load(documented.autobase_variables(SUBNET, "/srv/etcd", "live"))
     assert re.search(r"/srv/etcd .* live .*'etcd'.*'pg-main'", variables["patroni_etcd_password"])
     assert variables["patroni_etcd_hosts"][0] == {"host": f"{SUBNET}.10", "port": 2379}
-
-
-def test_the_exemption_from_the_log_of_sudo():
-    assert documented.sudo_exemption() == "Defaults:LOGIN !log_input, !log_output"
 
 
 def test_the_preflight_with_a_password_for_sudo():

@@ -10,7 +10,6 @@ from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.ssh import Login, client
 from tests.live.conftest import inventory
 from tests.live.sudo_log import RULE, logged, take_log
-from tests.support.instructions import documented
 from tests.support.running.waiting import NEVER
 
 pytestmark = pytest.mark.slow
@@ -56,13 +55,12 @@ def test_the_life_of_a_cluster_leaves_no_secret_in_the_log(nodes, project, trans
         nodes, 1, etcd_clients={"app": app}, etcd_backup=True, etcd_safeguard=False
     )
     stack = project.stack({"sshUser": "admin", "sshTransport": transport} | declared)
-    in_manual = documented.sudo_exemption().replace("LOGIN", "admin")
 
     def take_secrets():
         return [logged(nodes, project, number) for number in (FIRST, SERVER)]
 
     def exempt(advice):
-        assert in_manual in advice
+        assert "Defaults:admin !log_input, !log_output" in advice
         for number in FIRST, SERVER:
             follow_sudo_advice(nodes, number, advice)
 

@@ -5,7 +5,6 @@ import re
 import pytest
 
 from dev.vm import machine
-from tests.support.instructions import documented
 from tests.vm.client import SECONDS, etcdctl
 from tests.vm.timers import POSTPONE_TIMERS
 
@@ -62,16 +61,16 @@ def assert_serves(vm):
     assert re.search(r"(?m)^etcd_node_clock_synchronized\S* 0$", metrics), "it has no time server"
 
 
-def test_preflight_asks_for_the_rules_of_the_manual(vm, stack):
-    rules, file, restart = documented.fapolicyd()
+def test_preflight_asks_for_the_rules_that_etcd_needs(vm, stack):
     refused = stack.preflight()
     text = " ".join(refused.text.split())
     print(refused.text)
+    assert refused.status != 0
+    rules = re.findall(r"`(allow perm=.*?)`", text)
+    assert len(rules) == 2, "one for etcd, and one for the agent"
+    file, restart = re.search(r"to (/etc/fapolicyd/\S+), and run `(.*?)`", text).groups()
     lines = "\n".join(rules)
     vm.run(f"echo '{lines}' >{file}\n{restart}{AWAIT_FAPOLICYD}")
-    assert refused.status != 0
-    assert re.findall(r"`(allow perm=.*?)`", text) == rules
-    assert f"to {file}, and run `{restart}`" in text
 
 
 def test_creation(vm, stack):

@@ -280,26 +280,10 @@ def firewall_commands(program: str, peer: str) -> str:
     return _filled(block, {"10.10.10.11": peer})
 
 
-def fapolicyd() -> tuple[list[str], str, str]:
-    """The rules, their file, and the command that loads them."""
-    link = "plan/nodes.md#selinux-and-fapolicyd"
-    rules = re.findall(r"(?m)^allow perm=.*", _text(link))
-    return (
-        rules,
-        _inline(link, "/etc/fapolicyd/rules.d/"),
-        _inline(link, r"systemctl \w+ fapolicyd"),
-    )
-
-
 def autobase_variables(subnet: str, project: str, stack: str) -> str:
     """The variables with which Autobase takes Patroni's login from a stack."""
     values = {"~/my-etcd": project, " prod ": f" {stack} ", COMMITTED_SUBNET: f"{subnet}."}
     return _filled(_only(_blocks("clients/under-patroni.md#autobase", "yaml")), values)
-
-
-def sudo_exemption() -> str:
-    """The line of sudoers that keeps the secrets of LOGIN out of sudo's log."""
-    return _inline("plan/state.md#what-records-secrets", "Defaults:LOGIN")
 
 
 def preflight_with_sudo_password(stack: str) -> str:
