@@ -74,7 +74,7 @@ def test_the_guide_lists_each_page_for_contributors_once():
 def test_the_index_begins_with_the_pages_for_a_user_of_patroni():
     first = pages.by_path()[pages.INDEX].sections[1].text
     assert " ".join(re.findall(r"([\w-]+)\.md\)", first)) == (
-        "new-project nodes patroni members backup on-call dead-machine restore"
+        "new-project nodes patroni under-patroni members backup on-call dead-machine restore"
     )
 
 
