@@ -54,7 +54,8 @@ config:
     default: ""
     description: >-
       The SSH client. builtin is that of Pulumi's plugin. openssh is each person's own ssh, with its
-      proxies, certificates and agents, and keeps private keys out of the state. Default: builtin.
+      proxies, certificates and ssh-agent, and keeps private keys out of the state. Default:
+      builtin.
   sshUser:
     type: string
     default: ""
@@ -70,8 +71,8 @@ config:
     type: string
     default: ""
     description: >-
-      Path of the private key. ansible_ssh_private_key_file overrides it. Default: as ssh: the
-      agent's keys, else a file.
+      Path of the private key. ansible_ssh_private_key_file overrides it. Default: as ssh: the keys
+      of ssh-agent, else a file.
   sshPrivateKey:
     type: string
     default: ""

@@ -278,8 +278,8 @@ SETTINGS: Final = (
         "sshTransport",
         types.choice(*(each.value for each in Transport)),
         "The SSH client. `builtin` is that of Pulumi's plugin. `openssh` is each person's own"
-        " `ssh`, with its proxies, certificates and agents, and keeps private keys out of the"
-        " state.",
+        " `ssh`, with its proxies, certificates and `ssh-agent`, and keeps private keys out of"
+        " the state.",
         default=Transport.BUILTIN.value,
         example=Transport.OPENSSH.value,
     ),
@@ -302,7 +302,7 @@ SETTINGS: Final = (
         "sshPrivateKeyFile",
         types.PATH,
         "Path of the private key. `ansible_ssh_private_key_file` overrides it.",
-        unset="[as `ssh`](#ssh-settings): the agent's keys, else a file",
+        unset="[as `ssh`](#ssh-settings): the keys of `ssh-agent`, else a file",
         example="~/.ssh/id_ed25519",
     ),
     Declaration(

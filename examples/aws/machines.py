@@ -23,7 +23,7 @@ class Member:
     size: str
     """An x86 instance type of the Nitro system, where volumes are NVMe devices."""
     generation: int = 1
-    """Raise it, together with `rejoin`, to replace the machine."""
+    """Add 1 to it and to `rejoin` to replace the machine."""
     rejoin: int | None = None
     repair: int | None = None
     lost: bool | None = None

@@ -24,7 +24,7 @@ class Member:
     address: str
     size: str
     generation: int = 1
-    """Raise it, together with `rejoin`, to replace the machine."""
+    """Add 1 to it and to `rejoin` to replace the machine."""
     rejoin: int | None = None
     repair: int | None = None
     lost: bool | None = None

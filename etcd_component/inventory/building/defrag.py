@@ -106,7 +106,7 @@ FIELDS: Final = with_defaults(
     Declaration(
         "password_generation",
         types.GENERATION,
-        "Raise it to change the password with which the timers log in.",
+        "Add 1 to change the password with which the timers log in.",
         example=2,
     ),
 )

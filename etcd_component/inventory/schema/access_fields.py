@@ -35,7 +35,7 @@ PASSWORD_FIELDS: Final = with_defaults(
     Declaration(
         "password_generation",
         types.GENERATION,
-        "Raise it to generate another password.",
+        "Add 1 to generate another password.",
         example=2,
     ),
 )
@@ -100,7 +100,7 @@ CLIENT_FIELDS: Final = with_defaults(
         "cert_generation",
         # The limit is low because the state keeps the serial numbers of each generation.
         integer(1, 100),
-        "Raise it to replace the client's key and certificate. The previous certificate stays valid"
+        "Add 1 to replace the client's key and certificate. The previous certificate stays valid"
         " until it expires or is revoked.",
         example=2,
     ),

@@ -174,7 +174,7 @@ BACKUP_FIELDS: Final = with_defaults(
     Declaration(
         "password_generation",
         types.GENERATION,
-        "Raise it to change the password with which backups are taken.",
+        "Add 1 to change the password with which backups are taken.",
         example=2,
     ),
     Declaration(
@@ -208,7 +208,7 @@ RESTORE_FIELDS: Final = with_defaults(
     Declaration(
         "number",
         types.GENERATION,
-        "Required. A restore is done once; raise it for another one.",
+        "Required. A restore is done once; add 1 for another one.",
         example=1,
     ),
     Declaration(

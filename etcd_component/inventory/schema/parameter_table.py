@@ -48,7 +48,7 @@ _IDENTITY: Final = (
         "Keep the member a learner, without a vote. `false` promotes it, which restarts a learner"
         " that hides from Patroni. A voter cannot become a"
         f" learner. etcd {minors.OLDEST.name} to {minors.NEWEST.name} allow one learner, unless an"
-        " option raises the limit.",
+        " option increases the limit.",
         example=True,
         level=_BOTH,
         effect=_RESTART,
@@ -70,7 +70,7 @@ _IDENTITY: Final = (
     Parameter(
         "etcd_rejoin",
         types.COUNTER,
-        "Raise it to rejoin a member that lost its data. It gets the data of the others, and"
+        "Add 1 to rejoin a member that lost its data. It gets the data of the others, and"
         " keeps a copy of its own. A healthy member is left alone.",
         example=1,
         level=_HOST,
@@ -79,7 +79,7 @@ _IDENTITY: Final = (
     Parameter(
         "etcd_repair",
         types.COUNTER,
-        "Raise it to undo drift on the node. The member restarts only if the running process does"
+        "Add 1 to undo drift on the node. The member restarts only if the running process does"
         " not match its files.",
         example=1,
         level=_BOTH,
@@ -328,7 +328,7 @@ _ACCESS: Final = (
     Parameter(
         "etcd_root_password",
         types.PASSWORD,
-        "Password of etcd's user root. Set it as a secret. To change it, raise"
+        "Password of etcd's user root. Set it as a secret. To change it, add 1 to"
         " `etcd_root_password_generation` in the same edit.",
         unset="generated, 32 characters",
         example="correct horse battery staple",
@@ -336,7 +336,7 @@ _ACCESS: Final = (
     Parameter(
         "etcd_root_password_generation",
         types.GENERATION,
-        "Raise it by one to change root's password. The new one is generated. If"
+        "Add 1 to change root's password. The new one is generated. If"
         " `etcd_root_password` is set, change or delete that in the same edit.",
         example=2,
     ),
@@ -402,7 +402,7 @@ _ACCESS: Final = (
     Parameter(
         "etcd_auth_token_generation",
         types.GENERATION,
-        "Raise it to replace the keys that sign tokens. Used only with `etcd_auth_token: jwt`.",
+        "Add 1 to replace the keys that sign tokens. Used only with `etcd_auth_token: jwt`.",
         example=2,
         effect=_RESTART,
     ),
@@ -460,7 +460,7 @@ _ACCESS: Final = (
     Parameter(
         "etcd_cert_generation",
         types.GENERATION,
-        "Raise it to replace all keys and certificates. That includes those of clients, whose"
+        "Add 1 to replace all keys and certificates. That includes those of clients, whose"
         " earlier certificates stay valid until they expire or are revoked.",
         example=2,
     ),

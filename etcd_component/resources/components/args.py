@@ -16,7 +16,7 @@ class SshArgs:
 
     transport: Literal["builtin", "openssh"] | None = None
     """The SSH client. builtin is that of Pulumi's plugin. openssh is each person's own ssh, with
-    its proxies, certificates and agents, and keeps private keys out of the state. Default:
+    its proxies, certificates and ssh-agent, and keeps private keys out of the state. Default:
     builtin."""
     user: Input[str] | None = None
     """Login name on the nodes. ssh_user overrides it. Without it, each person may have their own.
@@ -24,8 +24,8 @@ class SshArgs:
     port: Input[int] | None = None
     """Port of SSH. ssh_port overrides it. Default: Port of ~/.ssh/config, else 22."""
     private_key_file: Input[str] | None = None
-    """Path of the private key. ssh_private_key_file overrides it. Default: as ssh: the agent's
-    keys, else a file."""
+    """Path of the private key. ssh_private_key_file overrides it. Default: as ssh: the keys of
+    ssh-agent, else a file."""
     private_key: Input[str] | None = field(default=None, repr=False)
     """Secret: the private key itself, instead of ssh.private_key_file."""
     private_key_passphrase: Input[str] | None = field(default=None, repr=False)
@@ -66,14 +66,14 @@ class NodeArgs:
     learner: bool | None = None
     """Keep the member a learner, without a vote. false promotes it, which restarts a learner that
     hides from Patroni. A voter cannot become a learner. etcd 3.5 to 3.7 allow one learner, unless
-    an option raises the limit. Default: False."""
+    an option increases the limit. Default: False."""
     zone: Input[str] | None = None
     """Availability zone, site or rack of the machine. See etcd-cluster help sizing/zones."""
     rejoin: int | None = None
-    """Raise it to rejoin a member that lost its data. It gets the data of the others, and keeps a
-    copy of its own. A healthy member is left alone. Default: 0."""
+    """Add 1 to rejoin a member that lost its data. It gets the data of the others, and keeps a copy
+    of its own. A healthy member is left alone. Default: 0."""
     repair: int | None = None
-    """Raise it to undo drift on the node. The member restarts only if the running process does not
+    """Add 1 to undo drift on the node. The member restarts only if the running process does not
     match its files. Default: 0."""
     lost: bool | None = None
     """The machine will never come back. Its member is removed without connecting to it, which needs
@@ -145,7 +145,7 @@ class UserArgs:
     """Password of printable characters. bcrypt, which etcd uses, accepts no more bytes. Values:
     text, at most 72 bytes. Default: generated, 32 characters."""
     password_generation: int | None = None
-    """Raise it to generate another password. Default: 1."""
+    """Add 1 to generate another password. Default: 1."""
 
 
 @dataclass(kw_only=True)
@@ -192,8 +192,8 @@ class ClientArgs:
     """What logs it in. With password it needs its certificate too. With certificate it has no
     password, and the cluster needs cert_logins. Default: password; for kubernetes, certificate."""
     cert_generation: int | None = None
-    """Raise it to replace the client's key and certificate. The previous certificate stays valid
-    until it expires or is revoked. Default: 1."""
+    """Add 1 to replace the client's key and certificate. The previous certificate stays valid until
+    it expires or is revoked. Default: 1."""
     revoked: Sequence[int] | None = None
     """Revoke all certificates of these generations. See etcd-cluster help
     access/revoke-a-clients-access."""
@@ -201,7 +201,7 @@ class ClientArgs:
     """Password of printable characters. bcrypt, which etcd uses, accepts no more bytes. Values:
     text, at most 72 bytes. Default: generated, 32 characters."""
     password_generation: int | None = None
-    """Raise it to generate another password. Default: 1."""
+    """Add 1 to generate another password. Default: 1."""
     hosts: Input[Sequence[Input[ServerArgs | Mapping[str, Any] | str]]] | None = field(
         default=None, repr=False
     )
@@ -305,7 +305,7 @@ class BackupArgs:
     """Encrypt backups for these public keys of age, too. Keep the private keys off the nodes.
     Default: none."""
     password_generation: int | None = None
-    """Raise it to change the password with which backups are taken. Default: 1."""
+    """Add 1 to change the password with which backups are taken. Default: 1."""
     targets: Mapping[str, BackupTargetArgs | Mapping[str, Any]] | None = field(
         default=None, repr=False
     )
@@ -321,7 +321,7 @@ class RestoreArgs:
     this machine, member.before-restore-1 to undo restore 1, or an instance such as etcd-3, whose
     data the cluster gets if its quorum is lost for good."""
     number: int
-    """Required. A restore is done once; raise it for another one."""
+    """Required. A restore is done once; add 1 for another one."""
     passphrase: Input[str] | None = field(default=None, repr=False)
     """Passphrase of the backup, if it differs from that in backup. Set it as a secret."""
     identity: Input[str] | None = field(default=None, repr=False)
@@ -353,7 +353,7 @@ class DefragArgs:
     """Drop all history when data and history fill 80 % of the quota, whatever compaction_retention
     keeps. Watchers that lag must then read their keys again. Default: False."""
     password_generation: int | None = None
-    """Raise it to change the password with which the timers log in. Default: 1."""
+    """Add 1 to change the password with which the timers log in. Default: 1."""
 
 
 @dataclass(kw_only=True)
@@ -367,14 +367,14 @@ class EtcdClusterArgs:
     learner: bool | None = None
     """Keep the member a learner, without a vote. false promotes it, which restarts a learner that
     hides from Patroni. A voter cannot become a learner. etcd 3.5 to 3.7 allow one learner, unless
-    an option raises the limit. Default: False."""
+    an option increases the limit. Default: False."""
     zone: Input[str] | None = None
     """Availability zone, site or rack of the machine. See etcd-cluster help sizing/zones."""
     leader_zone: Input[str] | None = None
     """Zone in which the leader should be. Each update moves it there. See etcd-cluster help
     sizing/the-leaders-zone."""
     repair: int | None = None
-    """Raise it to undo drift on the node. The member restarts only if the running process does not
+    """Add 1 to undo drift on the node. The member restarts only if the running process does not
     match its files. Default: 0."""
     adopt: str | None = None
     """ID of a running cluster to take over in place, which restarts its members one after another.
@@ -453,12 +453,12 @@ class EtcdClusterArgs:
     """Any other key of etcd's configuration file. Keys are renamed as the release requires. Unknown
     keys, those that this program sets, and new values that cannot work are refused."""
     root_password: Input[str] | None = field(default=None, repr=False)
-    """Password of etcd's user root. Set it as a secret. To change it, raise
+    """Password of etcd's user root. Set it as a secret. To change it, add 1 to
     root_password_generation in the same edit. Values: text, at most 72 bytes. Default: generated,
     32 characters."""
     root_password_generation: int | None = None
-    """Raise it by one to change root's password. The new one is generated. If root_password is set,
-    change or delete that in the same edit. Default: 1."""
+    """Add 1 to change root's password. The new one is generated. If root_password is set, change or
+    delete that in the same edit. Default: 1."""
     roles: Mapping[str, Sequence[PermissionArgs | Mapping[str, Any]]] | None = field(
         default=None, repr=False
     )
@@ -487,8 +487,7 @@ class EtcdClusterArgs:
     """Type of the token that a login returns. simple tokens are stored by the members, jwt tokens
     are signed. See etcd-cluster help access/tokens. Default: simple."""
     auth_token_generation: int | None = None
-    """Raise it to replace the keys that sign tokens. Used only with auth_token="jwt". Default:
-    1."""
+    """Add 1 to replace the keys that sign tokens. Used only with auth_token="jwt". Default: 1."""
     revoked: Sequence[str] | None = None
     """Serial numbers of further revoked certificates, besides the revoked ones of clients. Both
     ports refuse them. Write them in quotes, as openssl prints them. See etcd-cluster help
@@ -510,7 +509,7 @@ class EtcdClusterArgs:
     member's address and name, the cluster's name, localhost, 127.0.0.1 and ::1. A host's list
     replaces the cluster's."""
     cert_generation: int | None = None
-    """Raise it to replace all keys and certificates. That includes those of clients, whose earlier
+    """Add 1 to replace all keys and certificates. That includes those of clients, whose earlier
     certificates stay valid until they expire or are revoked. Default: 1."""
     cert_days: int | None = None
     """Validity of the certificates of members and clients. In days. Default: 1825."""
