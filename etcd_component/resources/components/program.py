@@ -46,7 +46,7 @@ class ReviewedStack:
         """
         # Reading the state and importing the components each take 0.25 s, so do both at once.
         with run.read_state_in_background():
-            import etcd_component.resources.components.monitor  # noqa: F401 - imports cluster too
+            import etcd_component.resources.components.cluster  # noqa: F401
             from etcd_component.resources.review.phases import UpdateReview
 
         if not sdk.is_mocked():

@@ -1,23 +1,20 @@
 """Observe the machines for the review, which is the set of checks before an update.
 
-Most functions observe one subject, and return the plan with the result added.
+Most functions observe one subject, and return the plan with the result added. The observers of an
+adoption and of a restore are imported where these begin, because few runs need them.
 """
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from functools import partial
+from typing import TYPE_CHECKING
 
 from etcd_component.model import Cluster
 from etcd_component.observe.clients import known_members, patroni, reachability, stored_logins
 from etcd_component.observe.connections import outdated_logins, sudo_settings, uploads
 from etcd_component.observe.connections.ssh_banner import silent_ports
-from etcd_component.observe.existing_etcd import running_etcd
-from etcd_component.observe.existing_etcd.adoption import inspect_cluster
 from etcd_component.observe.nodes import last_sound_data
 from etcd_component.observe.nodes.unreachable import mark_absent, mark_kept_preferences
-from etcd_component.observe.restore.restore_progress import with_progress
-from etcd_component.observe.restore.restore_scopes import with_scopes
-from etcd_component.observe.restore.restore_source import FoundBackup, locate
 from etcd_component.plan.build import replan
 from etcd_component.plan.machines import sudo_logs
 from etcd_component.plan.monitor.build import plan_monitor
@@ -28,6 +25,9 @@ from etcd_component.preview.changes.summary import summarize
 from etcd_component.resources.engine import secret_inputs
 from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.review.result import GuardedRemoval
+
+if TYPE_CHECKING:
+    from etcd_component.observe.restore.restore_source import FoundBackup
 
 _Warn = Callable[[str], None]
 
@@ -91,6 +91,8 @@ def inspect_adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
         if not plan.adopting:
             clusters.append(plan.cluster)
             continue
+        from etcd_component.observe.existing_etcd.adoption import inspect_cluster
+
         found = inspect_cluster(plan, stack.configuration.checksums)
         for warning in dependent_units.warnings(found.waiting.items()):
             warn(warning)
@@ -111,11 +113,15 @@ def inspect_adoptions(stack: StackPlan, warn: _Warn) -> StackPlan:
 
 
 def complete_restores(
-    stack: StackPlan, run: EngineRun, announce: Callable[[str, FoundBackup], None]
+    stack: StackPlan, run: EngineRun, announce: Callable[[str, "FoundBackup"], None]
 ) -> StackPlan:
     """Complete each pending restore with its progress and its backup. Raises InvalidInventory."""
     if not (_may_connect(stack) and any(plan.restore for plan in stack.clusters)):
         return stack
+    from etcd_component.observe.restore.restore_progress import with_progress
+    from etcd_component.observe.restore.restore_scopes import with_scopes
+    from etcd_component.observe.restore.restore_source import locate
+
     with run.key_directory("etcd-restore-") as directory:
         progress = [with_progress(plan, directory) for plan in stack.clusters]
         stack = _with_clusters(stack, (cluster for cluster, _ in progress))
@@ -135,6 +141,8 @@ def find_other_etcd(stack: StackPlan) -> StackPlan:
     """In a preview, look for an etcd that already runs on the machines of a new cluster."""
     if not (stack.run.is_preview and _may_connect(stack)) or stack.observed.silent_ports:
         return stack
+    from etcd_component.observe.existing_etcd import running_etcd
+
     names = {name for plan in stack.clusters for name in running_etcd.observe(plan)}
     return replace(stack, observed=replace(stack.observed, other_etcd=names))
 

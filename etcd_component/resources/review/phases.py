@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence, Set
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
-from typing import Any, Protocol, Self
+from typing import TYPE_CHECKING, Any, Protocol, Self
 
 import pulumi
 
@@ -20,7 +20,6 @@ from etcd_component.model.login import Transport
 from etcd_component.observe import edit
 from etcd_component.observe.clients import known_members, reconnects, scopes
 from etcd_component.observe.clients.client_servers import PreviewLook
-from etcd_component.observe.drift import DriftObserver, has_recorded_logins
 from etcd_component.plan.build import plan_stack
 from etcd_component.plan.checks import BEFORE_CORRECTION, OF_MACHINES, CheckStage, run_stages
 from etcd_component.plan.delivery.early_edits import Evidence
@@ -46,6 +45,9 @@ from etcd_component.resources.review.reporter import Reporter
 from etcd_component.resources.review.result import PatroniBaseline, ReviewedClusters, ReviewResult
 from etcd_component.ssh import launcher
 from etcd_component.ssh.workstation import local_failures
+
+if TYPE_CHECKING:
+    from etcd_component.observe.drift import DriftObserver
 
 
 class _Registered(Protocol):
@@ -182,12 +184,16 @@ class UpdateReview:
 
     def _start_drift_early(self) -> None:
         """Ask the nodes for their drift during the plan and its checks, if no login is new."""
+        from etcd_component.observe.drift import has_recorded_logins
+
         clusters = self._requested.clusters
         if self._may_connect and clusters and has_recorded_logins(clusters, self._run.previous):
             self._observe_drift(clusters)
 
     def _observe_drift(self, clusters: Sequence[Cluster]) -> None:
         """Start the observation, unless one of the same nodes has started already."""
+        from etcd_component.observe.drift import DriftObserver  # Only a preview needs the status.
+
         if self._drift and self._drift.inspects(clusters):
             return
         if self._drift:
@@ -250,7 +256,7 @@ class UpdateReview:
         self._report.show_settings_warnings(plan)
         self._check(CheckStage.ADVICE, plan)
 
-    async def _show_drift(self, observer: DriftObserver, _: object) -> Any:
+    async def _show_drift(self, observer: "DriftObserver", _: object) -> Any:
         reports = await asyncio.to_thread(observer.reports)
         observer.clean_up()
         self._report.show_drift(self._plan, reports, observer.problem)

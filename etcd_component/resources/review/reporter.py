@@ -3,8 +3,11 @@
 The results are refusals, warnings, the summary of the changes, and the drift.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
 
 import pulumi
 
@@ -16,8 +19,6 @@ from etcd_component.inventory.checks.client_advice import DEMOTION_ACCEPTED
 from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.clients.client_servers import Seen
-from etcd_component.observe.drift import DriftObserver
-from etcd_component.observe.restore.restore_source import FoundBackup
 from etcd_component.plan.access.client_commands import ClientCommands
 from etcd_component.plan.checks import CheckStage
 from etcd_component.plan.delivery.early_edits import Evidence
@@ -27,7 +28,7 @@ from etcd_component.plan.monitor.build import plan_monitor
 from etcd_component.plan.monitor.types import MonitorPlan
 from etcd_component.plan.patroni import demotions
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.preview import already_done, dependent_units, drift_warnings, removals, zones
+from etcd_component.preview import dependent_units, removals, zones
 from etcd_component.preview.changes.adoption import describe_settings, describe_takeover
 from etcd_component.preview.changes.clients import announce_connection_resets, notices
 from etcd_component.preview.changes.deliveries import (
@@ -44,7 +45,11 @@ from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 from etcd_component.resources.messages.shown_warnings import ShownWarnings
 from etcd_component.shared.operations.operations import Operation
-from etcd_component.status.results import Report
+
+if TYPE_CHECKING:
+    from etcd_component.observe.drift import DriftObserver
+    from etcd_component.observe.restore.restore_source import FoundBackup
+    from etcd_component.status.results import Report
 
 _ROLLING = frozenset(
     {Operation.RESTART, Operation.UPGRADE, Operation.DOWNGRADE, Operation.CA_ROTATION}
@@ -226,6 +231,8 @@ class Reporter:
             self.info("drift was not checked: " + failure)
 
     def _show_member_drift(self, plan: ClusterPlan, report: Report) -> None:
+        from etcd_component.preview import already_done, drift_warnings  # They load the status.
+
         for each in drift_warnings.warnings(report, already_done.remaining_plan(plan, report)):
             self.run.state(ShownWarnings).add(each)
             self.show(each)
@@ -250,9 +257,13 @@ def _find_restarted_members(stack: StackPlan, drift: DriftObserver | None) -> se
     resumed = {
         each.cluster.name: each for each in stack.clusters if each.previous.under_way & _ROLLING
     }
+    if not (drift and resumed):
+        return set()
+    from etcd_component.preview import already_done
+
     return {
         name
-        for report in (drift.reports() if drift and resumed else ())
+        for report in drift.reports()
         if (plan := resumed.get(report.cluster.name))
         for name in already_done.up_to_date_members(plan, report)
     }

@@ -178,7 +178,7 @@ def test_the_component_decides_alike_without_a_review(find, monkeypatch):
     monkeypatch.setattr("etcd_component.observe.connections.uploads.observe", lambda _: {})
     monkeypatch.setattr("etcd_component.resources.engine.run.can_hook", lambda: False)
     monkeypatch.setattr(
-        "etcd_component.resources.review.observation.with_progress",
+        "etcd_component.observe.restore.restore_progress.with_progress",
         lambda plan, _: (plan.cluster, ()),
     )
     monkeypatch.setattr("etcd_component.resources.steps.restore_readings.transfer", lambda *_: [])

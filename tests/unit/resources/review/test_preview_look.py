@@ -22,7 +22,7 @@ def looks(monkeypatch):
             monkeypatch, update_follows=bool(follows), is_confirmed=follows == "confirmed"
         )
         monkeypatch.setattr(run, "current", run.EngineRun)
-        monkeypatch.setattr(phases, "DriftObserver", Mock())
+        monkeypatch.setattr("etcd_component.observe.drift.DriftObserver", Mock())
         monkeypatch.setattr(phases, "PreviewLook", look := Mock())
         review = phases.UpdateReview(plan.configuration)
         review._plan, review._may_connect = plan, True
