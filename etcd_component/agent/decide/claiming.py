@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import UP, Action, Command, Edit, EditKind, Remedy, by_hand
 from etcd_component.advice.text import Text
-from etcd_component.shared.machine.finding import MachineFinding
+from etcd_component.shared.machine import finding
 from etcd_component.shared.machine.paths import overlap
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
@@ -138,7 +138,7 @@ class MachineUse(Enum):
 
 def decide_use(
     held: Held, name: str, owner: str, occupant: MachineUse
-) -> MachineUse | MachineFinding:
+) -> MachineUse | finding.MachineFinding:
     """Decide whether the machine is free for the instance `name` of a stack.
 
     `owner` is empty for commands typed by people. An instance of another stack may have the same
@@ -154,7 +154,7 @@ def decide_use(
     )
     troubles = {Trouble.LOST_STATE} if held.is_of_another(owner) else ()
     if (decision := table.decide_in_trouble(Operation.CLAIM, troubles)).is_refused:
-        return MachineFinding(
+        return finding.MachineFinding(
             Coded(
                 decision.rule,
                 "{name} belongs to another stack (or the state of this one was lost)",
@@ -189,7 +189,7 @@ def decide_use(
         cluster=held.cluster,
         name=name,
     )
-    return MachineFinding(problem, fix)
+    return finding.MachineFinding(problem, fix)
 
 
 def advise_another_directory(instance: str = "") -> Remedy:
@@ -199,10 +199,10 @@ def advise_another_directory(instance: str = "") -> Remedy:
 
 def port_conflicts(
     other: str, claimed: Iterable[int], ports: Container[int]
-) -> list[MachineFinding]:
+) -> list[finding.MachineFinding]:
     """Return a finding for each of `ports` that the instance `other` has already claimed."""
     return [
-        MachineFinding(
+        finding.MachineFinding(
             Coded(
                 "port-claimed",
                 "the port {port} is claimed by {other} on this machine",
@@ -216,13 +216,15 @@ def port_conflicts(
     ]
 
 
-def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[MachineFinding]:
+def data_conflicts(
+    other: str, claimed: str, data: str, real: str
+) -> Iterator[finding.MachineFinding]:
     """Yield a finding if the data directory overlaps that of the instance `other`.
 
     There is no conflict if the other claim records no directory.
     """
     if claimed and overlap(real, claimed):
-        yield MachineFinding(
+        yield finding.MachineFinding(
             Coded(
                 "data-directory-shared",
                 "the data directory of {other} is {claimed}, which cannot be shared with {data}",
@@ -239,10 +241,10 @@ def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[M
 
 def foreign_data_finding(
     record: dict[str, str], *, has_member: bool, real: str, owner: str
-) -> MachineFinding:
+) -> finding.MachineFinding:
     """Return the finding for a data directory with files that are not this instance's."""
     if not has_member or not record.get("name"):
-        return MachineFinding(
+        return finding.MachineFinding(
             Coded(
                 "data-directory-not-empty",
                 "{directory} is not empty and does not belong to this instance",
@@ -258,7 +260,7 @@ def foreign_data_finding(
         whose += " of another stack (or one that was destroyed)"
     if record.get("left"):
         whose += ", which has left the cluster"
-    return MachineFinding(
+    return finding.MachineFinding(
         Coded(
             "data-of-another-instance",
             "{directory} holds the data of {whose}",

@@ -11,16 +11,11 @@ from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.peer_reports import (
-    FORMED,
-    FORMING,
-    NOT_RUNNING,
-    UNREACHABLE,
-    PeerState,
-)
+from etcd_component.agent.decide import peer_reports
 from etcd_component.agent.etcd import own_address
 from etcd_component.agent.system import tcp
 from etcd_component.etcd_api import connection
+from etcd_component.etcd_api import members as api_members
 from etcd_component.etcd_api.errors import (
     ApiError,
     ConnectionLost,
@@ -29,17 +24,10 @@ from etcd_component.etcd_api.errors import (
     UnexpectedAnswer,
     Unreachable,
 )
-from etcd_component.etcd_api.members import (
-    Member,
-    Membership,
-    Versions,
-    parse_members,
-    parse_versions,
-)
 from etcd_component.etcd_api.metrics import metric_in
 from etcd_component.shared.diagnosis import links
 from etcd_component.shared.io import files
-from etcd_component.shared.members.divergence import DataHistory
+from etcd_component.shared.members import divergence
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
@@ -48,6 +36,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from etcd_component.etcd_api.connection import Connection
+    from etcd_component.etcd_api.members import Member, Versions
 
 SHORT = 3.0
 """Timeout in seconds for members that may be down."""
@@ -118,15 +107,15 @@ class EtcdClient:
     def members(self, peer_url: str, seconds: float | None = None) -> tuple[Member, ...]:
         """Return the member list from a peer port. Raises ApiError."""
         answer = self.connection(peer_url).get_json("/members", seconds or self._seconds)
-        return parse_members(answer)
+        return api_members.parse_members(answer)
 
-    def membership(self, peer_url: str, seconds: float = SHORT) -> Membership:
+    def membership(self, peer_url: str, seconds: float = SHORT) -> api_members.Membership:
         """Return the cluster ID and the member list from a peer port. Raises ApiError."""
         peer = self.connection(peer_url)
         answer, cluster_id = peer.get_with_header("/members", "X-Etcd-Cluster-ID", seconds)
         if not re.fullmatch("[0-9a-f]{1,16}", cluster_id):
             raise UnexpectedAnswer("a member list without a cluster ID")
-        return Membership(int(cluster_id, 16), parse_members(answer))
+        return api_members.Membership(int(cluster_id, 16), api_members.parse_members(answer))
 
     def members_or_none(self, peer_url: str, seconds: float = SHORT) -> tuple[Member, ...] | None:
         """Return the member list from a peer port, or None if it does not answer."""
@@ -137,7 +126,7 @@ class EtcdClient:
 
     def history(
         self, peer_url: str, revision: int = 0, seconds: float | None = None
-    ) -> DataHistory:
+    ) -> divergence.DataHistory:
         """Return a member's newest revision and data checksum; empty if it does not answer.
 
         The checksum is up to `revision` unless that is 0, and takes a while for a large database.
@@ -147,13 +136,15 @@ class EtcdClient:
             peer, body = self.connection(peer_url), {"revision": revision}
             answer = peer.get_json("/members/hashkv", seconds or self._seconds, body)
             newest, checksum = int(answer["header"]["revision"]), int(answer.get("hash", 0))
-            return DataHistory(None, newest, int(answer.get("compact_revision", 0)), checksum)
+            return divergence.DataHistory(
+                None, newest, int(answer.get("compact_revision", 0)), checksum
+            )
         except (ApiError, KeyError, TypeError, ValueError):
-            return DataHistory()
+            return divergence.DataHistory()
 
     def versions(self, url: str, seconds: float = SHORT) -> Versions:
         """Return the answer of `/version`, which both ports serve. Raises ApiError."""
-        return parse_versions(self.connection(url).get_json("/version", seconds))
+        return api_members.parse_versions(self.connection(url).get_json("/version", seconds))
 
     def versions_or_none(self, url: str) -> Versions | None:
         """Return the versions of a member, or None if it does not answer."""
@@ -198,21 +189,21 @@ class EtcdClient:
         """Return whether the member reports that it is the leader."""
         return "\netcd_server_is_leader 1\n" in self.metrics(client_url, 2)
 
-    def probe(self, peer_url: str) -> PeerState:
+    def probe(self, peer_url: str) -> peer_reports.PeerState:
         """Return a peer's state. A lost connection is retried, since the peer may be starting."""
         for pause in (0.3, 0.3, 0):
             try:
                 return _parse_peer_state(self.connection(peer_url).get("/version", SHORT))
             except ConnectionRefused:
                 if self.is_forwarded(peer_url) or not _is_rejected(peer_url):
-                    return PeerState(NOT_RUNNING)
-                return PeerState(UNREACHABLE, links.WORDS[links.REJECTED])
+                    return peer_reports.PeerState(peer_reports.NOT_RUNNING)
+                return peer_reports.PeerState(peer_reports.UNREACHABLE, links.WORDS[links.REJECTED])
             except Unreachable as error:
                 reason = str(error)
                 if not isinstance(error, ConnectionLost):
                     break
             time.sleep(pause)
-        return PeerState(UNREACHABLE, reason)
+        return peer_reports.PeerState(peer_reports.UNREACHABLE, reason)
 
 
 def _is_rejected(url: str) -> bool:
@@ -238,10 +229,12 @@ def advance_log(client: EtcdClient, voter_url: str, seconds: float) -> None:
         client.connection(voter_url).call("auth/status", {}, "", seconds)
 
 
-def _parse_peer_state(content: bytes) -> PeerState:
+def _parse_peer_state(content: bytes) -> peer_reports.PeerState:
     match = re.search(rb'"etcdcluster":"([^"]*)"', content)
     if match and match[1] == b"not_decided":
-        return PeerState(FORMING)
+        return peer_reports.PeerState(peer_reports.FORMING)
     if match and match[1][:1].isdigit():
-        return PeerState(FORMED)
-    return PeerState(UNREACHABLE, f"it answered: {connection.excerpt(content)}")
+        return peer_reports.PeerState(peer_reports.FORMED)
+    return peer_reports.PeerState(
+        peer_reports.UNREACHABLE, f"it answered: {connection.excerpt(content)}"
+    )

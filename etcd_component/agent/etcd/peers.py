@@ -4,11 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.peer_reports import (
-    FORMED,
-    PeerReport,
-    PeerReports,
-)
+from etcd_component.agent.decide import peer_reports
 from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, ConnectTimeout
 from etcd_component.shared.io.output import doing
 from etcd_component.shared.members import lifecycle
@@ -23,13 +19,13 @@ if TYPE_CHECKING:
     from etcd_component.shared.members.peer import Peer
 
 
-def observe(client: EtcdClient, peers: Iterable[Peer]) -> PeerReports:
+def observe(client: EtcdClient, peers: Iterable[Peer]) -> peer_reports.PeerReports:
     """Query the peers one after the other; one that is down takes two or three seconds."""
     reports = []
     for peer in peers:
         doing(f"querying {peer.name} at {peer.url}")
-        reports.append(PeerReport(peer, client.probe(peer.url)))
-    return PeerReports(tuple(reports))
+        reports.append(peer_reports.PeerReport(peer, client.probe(peer.url)))
+    return peer_reports.PeerReports(tuple(reports))
 
 
 def is_unknown_to_peers(client: EtcdClient, instance: Instance, named: str = "") -> bool:
@@ -41,7 +37,7 @@ def is_unknown_to_peers(client: EtcdClient, instance: Instance, named: str = "")
     """
     confirmed = False
     for peer in instance.known_peers(named):
-        if client.probe(peer.url).kind != FORMED:
+        if client.probe(peer.url).kind != peer_reports.FORMED:
             continue
         members = client.members_or_none(peer.url)
         if not members:
@@ -59,7 +55,11 @@ def is_listed_by_peers(client: EtcdClient, instance: Instance, named: str = "") 
 
     `named` are peers in addition to the known ones.
     """
-    formed = (peer for peer in instance.known_peers(named) if client.probe(peer.url).kind == FORMED)
+    formed = (
+        peer
+        for peer in instance.known_peers(named)
+        if client.probe(peer.url).kind == peer_reports.FORMED
+    )
     entries = (instance.find_own_entry(client.members_or_none(peer.url) or ()) for peer in formed)
     return any(own is not None and own.started for own in entries)
 

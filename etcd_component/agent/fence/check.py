@@ -10,7 +10,7 @@ import threading
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.lineage import Lineage, find_later_restore
+from etcd_component.agent.decide import lineage
 from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, EtcdClient
@@ -58,13 +58,13 @@ class Poll:
         return answers.copy()
 
 
-def lineage_of(paths: Paths, state: NodeState) -> Lineage:
+def lineage_of(paths: Paths, state: NodeState) -> lineage.Lineage:
     """Return what is needed to compute the cluster IDs of later restores.
 
     The field `owner` is empty if the file that names this machine's stack is lost.
     """
     restored = state.restore_done
-    return Lineage(paths.cluster, claim_file.read_holder(paths).owner, restored)
+    return lineage.Lineage(paths.cluster, claim_file.read_holder(paths).owner, restored)
 
 
 def find_missed_restore(instance: Instance, poll: Poll) -> Replaced | None:
@@ -89,7 +89,7 @@ def find_missed_restore(instance: Instance, poll: Poll) -> Replaced | None:
         # Read the node's state again: an update may have ended a restore while the peers were
         # asked.
         ours = lineage_of(instance.paths, node_state.read(instance.paths))
-        if number := find_later_restore(ours, own, answer.cluster_id, frozenset(urls)):
+        if number := lineage.find_later_restore(ours, own, answer.cluster_id, frozenset(urls)):
             return Replaced(own, number, peer.name)
     return None
 

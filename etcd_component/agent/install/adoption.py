@@ -20,10 +20,9 @@ from etcd_component.agent.member.adopted import former_files, stack_takeover
 from etcd_component.agent.member.installation import software
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import process, systemd
-from etcd_component.shared.adoption import adoption
-from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, NodeAdoption
+from etcd_component.shared.adoption import adoption, adoption_record
+from etcd_component.shared.adoption import found as found_etcd
 from etcd_component.shared.adoption.adoption_release import can_switch
-from etcd_component.shared.adoption.found import Wanted
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
 from etcd_component.shared.machine.finding import MachineFinding
@@ -59,7 +58,7 @@ def examine(subject: Subject) -> tuple[Found | None, list[MachineFinding]]:
     if record and subject.claimed:
         if int(record.cluster_id, 16) == cluster_id and not subject.differs_from_claim:
             return None, []
-        if record.stage != CLAIMED:
+        if record.stage != adoption_record.CLAIMED:
             problem = f"{options.name} is being adopted with other settings than these"
             undo = Text("restore {etcd_adopt}, its ports and {etcd_data}")
             return None, [MachineFinding(problem, by_hand(Action.UNDO_EDIT, undo))]
@@ -78,7 +77,7 @@ def _inspect(
 ) -> tuple[Found | None, list[MachineFinding]]:
     doing("inspecting the running etcd")
     host = f"[{options.address}]" if ":" in options.address else options.address
-    wanted = Wanted(
+    wanted = found_etcd.Wanted(
         cluster_id,
         f"https://{host}:{options.peer_port}",
         f"https://{host}:{options.client_port}",
@@ -105,7 +104,7 @@ def begin(subject: Subject, found: Found) -> None:
     directories = [path for path in (CONFIGURATIONS, subject.real) if path.is_dir()]
     before = subject.state.adoption
     owners = {str(path): former_files.owner_of(path) for path in directories}
-    record = NodeAdoption(
+    record = adoption_record.NodeAdoption(
         found.cluster_hex,
         origin=found.origin,
         unit=found.unit,
@@ -160,7 +159,7 @@ def copy_programs(state: NodeState, version: str) -> bool:
     return True
 
 
-def require_version(record: NodeAdoption, version: str) -> None:
+def require_version(record: adoption_record.NodeAdoption, version: str) -> None:
     """Raise Refusal unless the member can switch from the release that it ran to `version`."""
     if not can_switch(record.version, version):
         refuse(
@@ -174,7 +173,7 @@ def require_version(record: NodeAdoption, version: str) -> None:
         )
 
 
-def _find_program(record: NodeAdoption, name: str) -> str:
+def _find_program(record: adoption_record.NodeAdoption, name: str) -> str:
     """Return the path of one of etcd's programs in the member's version, or ""."""
     places = [str(Path(record.program).with_name(name)), software.system_program(name)]
     if name == "etcd":
@@ -216,6 +215,6 @@ def finish(run: Run) -> None:
             )
         )
     if record:
-        markers.note_adoption(run.paths, record.with_stage(FINISHED))
+        markers.note_adoption(run.paths, record.with_stage(adoption_record.FINISHED))
     stack_takeover.finish(run.paths, state)
     say(f"{name}: the adoption has finished")

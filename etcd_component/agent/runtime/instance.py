@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.runtime import node_state
-from etcd_component.etcd_api.members import find_by_peer_url
+from etcd_component.etcd_api import members as api_members
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.members.configuration import client_url_in
@@ -88,4 +88,4 @@ class Instance:
 
     def find_own_entry(self, members: tuple[Member, ...]) -> Member | None:
         """Return this instance's entry in a member list, even while its peer URL is changing."""
-        return find_by_peer_url(members, self.peer_urls)
+        return api_members.find_by_peer_url(members, self.peer_urls)

@@ -27,7 +27,7 @@ from etcd_component.agent.decide.node_state import (
 )
 from etcd_component.agent.runtime.markers import ADOPTION_FORMAT, SAFEGUARD_OFF, VERSION_HEADING
 from etcd_component.agent.system import systemd
-from etcd_component.shared.adoption.adoption_record import NodeAdoption
+from etcd_component.shared.adoption import adoption_record
 from etcd_component.shared.io import files
 from etcd_component.shared.members.peer import Peer, parse_peers
 from etcd_component.shared.values.parsing import as_number, value_in
@@ -193,8 +193,10 @@ def _read_json(path: Path, decode: Callable[[Any], _Value]) -> _Value | None:
         return None
 
 
-def _adoption(values: Any) -> NodeAdoption | None:
-    return NodeAdoption(**values) if values.pop("format") == ADOPTION_FORMAT else None
+def _adoption(values: Any) -> adoption_record.NodeAdoption | None:
+    return (
+        adoption_record.NodeAdoption(**values) if values.pop("format") == ADOPTION_FORMAT else None
+    )
 
 
 def _adoption_fault(paths: Paths) -> str:

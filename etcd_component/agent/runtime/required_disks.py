@@ -11,12 +11,12 @@ from etcd_component.agent.runtime.options import BackupFirstOptions, GuardOption
 from etcd_component.agent.system import mounts
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
-from etcd_component.shared.machine.missing_disk import Missing
 from etcd_component.shared.machine.node_services import SERVICES
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.shared.machine.missing_disk import Missing
     from etcd_component.shared.machine.paths import Paths
 
 _WITHOUT_DATA = {

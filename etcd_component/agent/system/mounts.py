@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from etcd_component.agent.system import host, process
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
-from etcd_component.shared.machine.missing_disk import Missing
+from etcd_component.shared.machine import missing_disk
 from etcd_component.shared.values.parsing import first_group
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ def require(*paths: Path) -> None:
         refuse(str(found))
 
 
-def find_missing(*paths: Path, seconds: float = PATIENT) -> Missing | None:
+def find_missing(*paths: Path, seconds: float = PATIENT) -> missing_disk.Missing | None:
     """Return the first disk that is missing along these paths, which need not exist.
 
     The search follows links, and the sources of bind mounts.
@@ -59,7 +59,7 @@ def find_missing(*paths: Path, seconds: float = PATIENT) -> Missing | None:
     return next((found for path in paths for found in search.find_along(path)), None)
 
 
-def find_missing_for_data(data: Path, seconds: float = PATIENT) -> Missing | None:
+def find_missing_for_data(data: Path, seconds: float = PATIENT) -> missing_disk.Missing | None:
     """Return a missing disk of a data directory, whose WAL or database may have its own disk."""
     parts = (data / "member/wal", data / "member/snap")
     for part, content in zip(parts, ("*.wal", "db")):
@@ -86,7 +86,7 @@ class _Search:
             for point, declared in _fstab()
         }
 
-    def find_along(self, path: Path) -> Iterator[Missing]:
+    def find_along(self, path: Path) -> Iterator[missing_disk.Missing]:
         for point in host.iter_visited_paths(path):
             if point not in self._seen:
                 self._seen.add(point)
@@ -98,7 +98,7 @@ class _Search:
             return self._fstab[point]
         return _read_mount_unit(self._units[point]) if point in self._units else None
 
-    def _compare(self, point: str, declared: _Declared) -> Iterator[Missing]:
+    def _compare(self, point: str, declared: _Declared) -> Iterator[missing_disk.Missing]:
         if declared.is_bind:
             yield from self.find_along(Path(declared.source))
         if self._mounted.get(point) == "autofs":
@@ -108,11 +108,11 @@ class _Search:
             self._mounted = _mount_types()
         kind = self._mounted.get(point)
         if kind is None:
-            yield Missing(point, declared.file, has_directory=os.path.lexists(point))
+            yield missing_disk.Missing(point, declared.file, has_directory=os.path.lexists(point))
         elif kind == "autofs":
-            yield Missing(point, declared.file, is_automount=True)
+            yield missing_disk.Missing(point, declared.file, is_automount=True)
         elif declared.is_bind and _is_stale_bind(declared.source, point):
-            yield Missing(point, declared.file, is_stale_bind=True)
+            yield missing_disk.Missing(point, declared.file, is_stale_bind=True)
 
 
 def _is_stale_bind(source: str, point: str) -> bool:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.codes import Coded
 from etcd_component.advice.remedy import Edit, EditKind, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.peer_reports import FORMED
+from etcd_component.agent.decide import peer_reports
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.etcd.client import advance_log
 from etcd_component.agent.member.checks import divergence
@@ -167,7 +167,7 @@ def describe_peers(client: EtcdClient, known: Iterable[Peer]) -> list[str]:
 
 def _say_who_is_missing(instance: Instance, client: EtcdClient, named: str) -> None:
     reports = peers.observe(client, instance.known_peers(named)).all
-    missing = [str(report) for report in reports if report.state.kind != FORMED]
+    missing = [str(report) for report in reports if report.state.kind != peer_reports.FORMED]
     doing("waiting for etcd to be ready")
     if missing:
         progress(f"{instance.name}: waiting for the other members; these do not answer:")
