@@ -184,10 +184,12 @@ class UpdateReview:
 
     def _start_drift_early(self) -> None:
         """Ask the nodes for their drift during the plan and its checks, if no login is new."""
+        clusters = self._requested.clusters
+        if not (self._may_connect and clusters and self._run.previous.clusters):
+            return
         from etcd_component.observe.drift import has_recorded_logins
 
-        clusters = self._requested.clusters
-        if self._may_connect and clusters and has_recorded_logins(clusters, self._run.previous):
+        if has_recorded_logins(clusters, self._run.previous):
             self._observe_drift(clusters)
 
     def _observe_drift(self, clusters: Sequence[Cluster]) -> None:
@@ -204,7 +206,8 @@ class UpdateReview:
     def _start_drift(self) -> None:
         """Ask the nodes for their drift while the resources are registered."""
         if self._may_connect and self._plan.clusters:
-            self._observe_drift(self.configuration.clusters)
+            if self._plan.previous.clusters:  # Only a recorded cluster can drift.
+                self._observe_drift(self.configuration.clusters)
             if self._run.invoked.line.is_whole_update and not self._can_skip_client_servers():
                 self._servers = PreviewLook(self._plan)
 

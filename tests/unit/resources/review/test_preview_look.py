@@ -8,6 +8,7 @@ from etcd_component.model import User
 from etcd_component.resources.engine import run
 from etcd_component.resources.review import phases
 from etcd_component.state.last_update import parse
+from etcd_component.state.records.stack import StackRecord
 from tests.unit.helpers.messages import run_under_cli
 from tests.unit.helpers.plan.plans import stack_plan_of
 from tests.unit.helpers.program.recording import cluster
@@ -48,3 +49,15 @@ def test_it_looks_before_a_confirmed_change(looks, model):
 def test_it_looks_if_the_update_must_not_deliver(looks, monkeypatch):
     monkeypatch.setenv("PULUMI_OPTION_EXPECT_NO_CHANGES", "true")
     assert looks(cluster(3))
+
+
+@pytest.mark.parametrize("is_recorded", [True, False])
+def test_only_a_stack_with_a_recorded_cluster_is_inspected_for_drift(monkeypatch, is_recorded):
+    plan = stack_plan_of(parse(exported(cluster(3))) if is_recorded else StackRecord(), cluster(3))
+    monkeypatch.setattr(run, "current", run.EngineRun)
+    monkeypatch.setattr("etcd_component.observe.drift.DriftObserver", observer := Mock())
+    monkeypatch.setattr(phases, "PreviewLook", Mock())
+    review = phases.UpdateReview(plan.configuration)
+    review._plan, review._may_connect = plan, True
+    review._start_drift()
+    assert observer.called == is_recorded
