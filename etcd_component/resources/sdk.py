@@ -14,7 +14,7 @@ from typing import Any
 import grpc  # type: ignore[import-untyped]
 import pulumi
 from google.protobuf.json_format import MessageToDict  # type: ignore[import-untyped]
-from pulumi.runtime import mocks, rpc, settings
+from pulumi.runtime import rpc, settings
 from pulumi.runtime.proto import engine_pb2, resource_pb2
 from pulumi.runtime.sync_await import _sync_await
 
@@ -50,11 +50,6 @@ def is_failed_dependency(error: BaseException) -> bool:
     return is_from_sdk or isinstance(error, FailedDependency)
 
 
-def is_mocked() -> bool:
-    """Return whether the program runs without an engine, as in a unit test."""
-    return isinstance(settings.get_monitor(), mocks.MockMonitor | None)
-
-
 def _invoke(function: str, **arguments: Any) -> Any:
     """Call a function of the engine. Raises RpcError.
 
@@ -87,7 +82,7 @@ def unsupported_engine(problem: str) -> pulumi.RunError:
     )
 
 
-async def ids_of(resource: pulumi.Resource) -> list[str | None]:
+async def ids_of(resource: pulumi.Resource, *, has_engine: bool) -> list[str | None]:
     """Return a list with the resource's ID, or an empty list for a component.
 
     The list contains None if the previewed update changes the resource. Raises RunError.
@@ -95,7 +90,7 @@ async def ids_of(resource: pulumi.Resource) -> list[str | None]:
     is_foreign = isinstance(resource, pulumi.resource.DependencyResource)
     has_id = isinstance(resource, pulumi.CustomResource) and not is_foreign
     ids = [await vars(resource)["id"].future()] if has_id else []
-    if is_mocked() or not (is_foreign or pulumi.runtime.is_dry_run()):
+    if not has_engine or not (is_foreign or pulumi.runtime.is_dry_run()):
         return ids
     # If another process registered the resource, the SDK knows only its URN, so ask the engine.
     try:
@@ -203,7 +198,7 @@ async def end_of_program() -> bool:
     Return False also if the program runs in another process.
     """
     root = pulumi.runtime.get_root_resource()
-    while root is not None and not is_mocked() and not vars(root)["_outputs_registered"]:
+    while root is not None and not vars(root)["_outputs_registered"]:
         await asyncio.sleep(0.05)
     return root is not None and not getattr(root, "has_failed", False)
 

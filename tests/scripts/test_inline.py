@@ -24,6 +24,25 @@ stack = automation.create_stack(
 )
 print(stack.preview().stdout)
 """
+MIXED = """
+import sys
+from contextvars import Context
+sys.path.insert(0, sys.argv[1])
+from pulumi import automation
+from etcd_component.resources.engine import run
+from etcd_component.testing import EtcdMocks
+
+def program():
+    capabilities = run.current().capabilities
+    print(capabilities.has_machines, capabilities.changes_machines)
+
+variables = {"PULUMI_BACKEND_URL": f"file://{sys.argv[2]}", "PULUMI_CONFIG_PASSPHRASE": "a test"}
+options = automation.LocalWorkspaceOptions(env_vars=variables)
+stack = automation.create_stack("test", "inline", program, opts=options)
+for operation in stack.preview, stack.up:
+    Context().run(EtcdMocks().run, program)
+    operation()
+"""
 
 
 def test_engine_finds_the_agent(tmp_path):
@@ -40,3 +59,9 @@ def test_engine_finds_the_agent(tmp_path):
     )
     assert done.returncode == 0, done.stderr
     assert "etcd-1-agent create" in done.stdout
+
+
+def test_each_run_of_a_process_knows_what_it_can_use(tmp_path):
+    """Mocks before and between the runs must not turn off the guards of an update."""
+    printed = subprocess.check_output([sys.executable, "-c", MIXED, ROOT, tmp_path], text=True)
+    assert printed.splitlines() == ["False False", "True False", "False False", "True True"]

@@ -213,7 +213,7 @@ class EtcdCluster(pulumi.ComponentResource):
         self._descendants: list[pulumi.Resource] = []
         opts = opts.merge(safeguard.collect(self._descendants))
         super().__init__(resource_types.CLUSTER, name, None, opts)
-        sdk_check.require_intercepted(self)
+        sdk_check.require_intercepted(self, self._run.capabilities)
 
     def _refuse_client_clashes(self, model: Cluster) -> None:
         """Raise InvalidInventory if a client's files would overwrite those of another cluster."""
@@ -242,7 +242,13 @@ class EtcdCluster(pulumi.ComponentResource):
             waits_for_boot=not plan.leaving,
         )
         return ClusterResources(
-            self, plan, sources, servers, patroni=result.patroni, is_retained=self._is_retained
+            self,
+            plan,
+            sources,
+            servers,
+            capabilities=self._run.capabilities,
+            patroni=result.patroni,
+            is_retained=self._is_retained,
         )
 
     def _register_finished(self, name: str, steps: pulumi.Input[Sequence[pulumi.Resource]]) -> None:

@@ -18,8 +18,7 @@ from etcd_component.inventory.arguments.assumptions import is_left_open
 from etcd_component.inventory.arguments.loading import load_arguments, load_servers
 from etcd_component.inventory.arguments.open_values import merge_placeholders
 from etcd_component.model import Cluster, Delivery
-from etcd_component.resources import sdk
-from etcd_component.resources.components.inputs import Inputs, run_in_thread
+from etcd_component.resources.components.inputs import Inputs
 from etcd_component.resources.components.options import apply_protect
 from etcd_component.resources.components.stack_settings import unread_settings
 from etcd_component.resources.engine.run import EngineRun
@@ -37,7 +36,7 @@ class ClusterInputs(Inputs):
     _configuration: Configuration
 
     def __init__(self, run: EngineRun, name: str, args: object, *, protect: bool) -> None:
-        super().__init__(args, run.previous)
+        super().__init__(args, run)
         self._run, self._name, self._protect = run, name, protect
 
     async def review(self, component: pulumi.Resource) -> tuple[Cluster, UpdateReview]:
@@ -50,16 +49,18 @@ class ClusterInputs(Inputs):
         # after those resources, so wait for it before connecting.
         await component.urn.future()
         load = partial(self._load, unread_settings(self._run))
-        assumed = await run_in_thread(load)
+        assumed = await self.run_in_thread(load)
         transport_guard.require_recorded(self._run.previous, assumed.clusters[0])
         configuration = await machines.add_resource_ids(assumed, self, self._node_paths())
-        review = await run_in_thread(UpdateReview(configuration, words=self.word_message).perform)
+        review = await self.run_in_thread(
+            UpdateReview(configuration, words=self.word_message).perform
+        )
         self._configuration = review.configuration
         if any(map(is_left_open, assumed.unknown)):
             # Pulumi would show an assumed value as certain. So load the model again with
             # placeholders, which are marked strings that the children send to Pulumi as unknown
             # values.
-            with_placeholders = await run_in_thread(partial(load, for_resources=True))
+            with_placeholders = await self.run_in_thread(partial(load, for_resources=True))
             self._configuration = merge_placeholders(
                 review.configuration, assumed, with_placeholders
             )
@@ -71,7 +72,7 @@ class ClusterInputs(Inputs):
             self._values,
             os.environ,
             previous=self._run.previous,
-            offline=sdk.is_mocked(),
+            offline=not self.capabilities.has_local_files,
             get=settings.get,
             for_resources=for_resources,
         )
@@ -98,8 +99,8 @@ class ClusterInputs(Inputs):
         for name, hosts in (await self.resolve_hosts()).items():
             clients[name] = {**clients[name], "hosts": hosts}
         model, values = self._configuration.clusters[0], {**self._values, "clients": clients}
-        previous, offline = self._run.previous, sdk.is_mocked()
-        deliveries, warnings = await run_in_thread(
+        previous, offline = self._run.previous, not self.capabilities.has_local_files
+        deliveries, warnings = await self.run_in_thread(
             lambda: load_servers(model, values, os.environ, previous=previous, offline=offline)
         )
         for warning in sorted({*warnings} - {*self._configuration.warnings}):

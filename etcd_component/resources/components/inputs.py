@@ -19,9 +19,9 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.plan.engine.replace_option import RefusedReplacement
 from etcd_component.resources import sdk
 from etcd_component.resources.components.args_mapping import as_mapping
+from etcd_component.resources.engine.run import EngineRun
 from etcd_component.resources.messages import display
 from etcd_component.shared.io.printable import printable_message
-from etcd_component.state.records.stack import UNAVAILABLE, StackRecord
 
 _T = TypeVar("_T")
 _LOGIN: Final = re.compile(rf"((nodes|clients\..+\.hosts)\[\d+\]\.)?({LOGIN})\b")
@@ -35,10 +35,10 @@ _NO_CHANGES: Final = Text(
 class Inputs:
     """The arguments of one component."""
 
-    def __init__(self, args: Any, previous: StackRecord = UNAVAILABLE) -> None:
+    def __init__(self, args: Any, run: EngineRun) -> None:
         """Copy the arguments, because the program may go on to change its lists and dicts."""
         self._args = as_mapping(args)
-        self._previous = previous
+        self._previous, self.capabilities = run.previous, run.capabilities
         self._secrets: set[str] = set()
         self.exposed: list[str] = []
         """The places of the secret Outputs that the state would newly show in plain text."""
@@ -99,10 +99,10 @@ class Inputs:
             has_value = await value.is_known() or pulumi.contains_unknowns(found)
             found = as_mapping(found, place) if has_value else pulumi.UNKNOWN
             found = await self._resolve(found, place)
-            if found is None and not (sdk.is_mocked() or _LOGIN.match(place)):
+            if found is None and self.capabilities.has_engine and not _LOGIN.match(place):
                 # An Output resolves to None if, for example, it names a misspelt output of another
                 # stack. Refuse it, because using the argument's default instead could turn off the
-                # encryption of backups.
+                # encryption of backups. Mocks give None for every output that a test has not set.
                 raise display.run_error(
                     f"{place or 'args'} is an output without a value; no changes were made. Fix:"
                     " pass an output that has one, or omit the argument to get its default"
@@ -190,6 +190,13 @@ class Inputs:
         pulumi.Output.from_input(awaited)
         return task
 
+    async def run_in_thread(self, work: Callable[[], _T]) -> _T:
+        """Run work that waits for machines in a thread, so that other resources can proceed.
+
+        Without machines it runs at once, so a test gets its warnings in a fixed order.
+        """
+        return await asyncio.to_thread(work) if self.capabilities.has_machines else work()
+
     def is_output(self, place: str) -> bool:
         """Return whether the value at the path `place` is an Output, or part of one."""
         return place.startswith(tuple(self.sources))
@@ -213,11 +220,6 @@ def _without_outputs(value: Any) -> Any:
     if isinstance(value, dict):
         return {key: _without_outputs(item) for key, item in value.items()}
     return [*map(_without_outputs, value)] if isinstance(value, list) else value
-
-
-async def run_in_thread(work: Callable[[], _T]) -> _T:
-    """Run blocking work in a thread, so that the program's other resources can proceed."""
-    return work() if sdk.is_mocked() else await asyncio.to_thread(work)
 
 
 def output(value: Awaitable[Any], source: pulumi.Resource) -> pulumi.Output[Any]:

@@ -15,7 +15,6 @@ from etcd_component.inventory.arguments.loading import load_monitor
 from etcd_component.model import Monitor as Model
 from etcd_component.model import resource_names, resource_types
 from etcd_component.plan.monitor.build import plan_monitor
-from etcd_component.resources import sdk
 from etcd_component.resources.components import inputs
 from etcd_component.resources.components.args import MonitorSettingsArgs
 from etcd_component.resources.components.cluster import EtcdCluster
@@ -83,7 +82,8 @@ class Monitor(pulumi.ComponentResource):
         """
         if name != resource_names.MONITOR:
             raise ValueError(f"the resource of the monitor is named {name}: name it monitor")
-        self._previous = run.current().previous
+        self._run = run.current()
+        self._previous = self._run.previous
         if isinstance(args.monitor, Model):
             self._init_from_model(args.monitor, args.clusters, opts)
         else:
@@ -103,7 +103,7 @@ class Monitor(pulumi.ComponentResource):
             self._register_children(model, ready, sources=[])
             return
 
-        arguments = inputs.Inputs({})
+        arguments = inputs.Inputs({}, self._run)
 
         async def register_later() -> Configuration:
             configuration = Configuration((), (), model)
@@ -115,14 +115,15 @@ class Monitor(pulumi.ComponentResource):
     def _init_from_arguments(self, args: MonitorArgs, opts: pulumi.ResourceOptions | None) -> None:
         """Register the children once the clusters and the Outputs in `args` have resolved."""
         self._register_component(opts)
-        arguments = inputs.Inputs(args.monitor, self._previous)
+        arguments = inputs.Inputs(args.monitor, self._run)
 
         async def register_later() -> Configuration:
             clusters = await _children_of(args.clusters)
             models = [cluster.model for cluster in clusters]
             load = partial(load_monitor, await arguments.resolve(), models, os.environ)
-            configuration = await inputs.run_in_thread(
-                lambda: load(previous=self._previous, offline=sdk.is_mocked())
+            offline = not self._run.capabilities.has_local_files
+            configuration = await arguments.run_in_thread(
+                lambda: load(previous=self._previous, offline=offline)
             )
             configuration = replace(configuration, exposed_places=tuple(arguments.exposed))
             transport_guard.require_recorded(self._previous, cast("Model", configuration.monitor))
@@ -136,14 +137,14 @@ class Monitor(pulumi.ComponentResource):
     ) -> None:
         """Review and register in the background. A refusal lets the clusters' steps finish."""
         self._pending = arguments.start(resource_names.MONITOR, registration)
-        run.current().finished.append(self)
+        self._run.finished.append(self)
 
     def _register_component(self, opts: pulumi.ResourceOptions | None) -> None:
         type_, name = resource_types.MONITOR, resource_names.MONITOR
-        opts = prepare_options(run.current(), type_, name, opts, has_inputs=True)
+        opts = prepare_options(self._run, type_, name, opts, has_inputs=True)
         self._is_retained = bool(opts.retain_on_delete)
         super().__init__(type_, name, None, opts)
-        sdk_check.require_intercepted(self)
+        sdk_check.require_intercepted(self, self._run.capabilities)
 
     async def _review_and_register(
         self,
@@ -154,7 +155,7 @@ class Monitor(pulumi.ComponentResource):
         # The resources in the component's `depends_on` may set up the machine. The URN resolves
         # after those resources, so wait for it before connecting.
         await self.urn.future()
-        review = await inputs.run_in_thread(
+        review = await arguments.run_in_thread(
             UpdateReview(configuration, words=arguments.word_message).perform
         )
         review.summarise_monitor([cluster.model for cluster in clusters])

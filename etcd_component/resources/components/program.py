@@ -21,6 +21,7 @@ from etcd_component.observe.pulumi_arguments import config_file, pulumi_argument
 from etcd_component.resources import sdk
 from etcd_component.resources.components.stack_settings import stack_setting
 from etcd_component.resources.engine import run
+from etcd_component.resources.engine.capabilities import Capabilities
 from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.messages import display
 from etcd_component.ssh.workstation import loaded_files
@@ -49,13 +50,14 @@ class ReviewedStack:
             import etcd_component.resources.components.cluster  # noqa: F401
             from etcd_component.resources.review.phases import UpdateReview
 
-        if not sdk.is_mocked():
+        self._capabilities = capabilities = run.current().capabilities
+        if capabilities.has_engine:
             sdk.disable_debug_log(pulumi_arguments(), os.environ)
-        elif not pulumi.runtime.settings.get_monitor():
+        elif not capabilities.has_stack:
             display.warn(
                 Text("only Pulumi gives this program its stack file. Run {pulumi:preview}")
             )
-        get, warnings = _settings()
+        get, warnings = _settings(capabilities)
         with sdk.as_run_error():
             self._review = UpdateReview(load(get, _environment()), whole_stack=True).perform()
         for warning in warnings:
@@ -105,7 +107,8 @@ class ReviewedStack:
             )
         outputs = by_cluster(declared)
         self._review.finish(clusters)
-        if not sdk.is_mocked():  # Tests share one stack, which allows only one `pulumi.run`.
+        # Tests with mocks share one stack, which allows only one `pulumi.run`.
+        if self._capabilities.has_engine:
             sdk.wait_for([cluster.finished for cluster in clusters])
         return {
             **outputs,
@@ -147,13 +150,13 @@ def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration
         InvalidInventory: The settings are invalid. The message lists the errors.
         pulumi.RunError: The stack's state cannot be read, or Pulumi's SDK is not supported.
     """
-    if sdk.is_mocked():
-        # `is_mocked` is also true outside a Pulumi program. A caller there may pass the result to a
-        # real update, which needs the SSH logins. So skip their lookup only if Pulumi's resource
-        # monitor is set, which here means that a test has installed mocks.
-        return inventory.load(get, environ, offline=bool(pulumi.runtime.settings.get_monitor()))
-    stack, directory, file = _stack_file()
     current = run.current()
+    if not current.capabilities.has_stack:
+        # A script may pass the result to a real update, which needs the SSH logins.
+        return inventory.load(get, environ)
+    if not current.capabilities.has_local_files:
+        return inventory.load(get, environ, offline=True)
+    stack, directory, file = _stack_file()
     configuration = inventory.load(
         get,
         environ,
@@ -175,9 +178,9 @@ def _stack_file() -> tuple[str, Path, Path]:
     return stack, directory, config_file(directory) or stack_file.default_file(stack, directory)
 
 
-def _settings() -> tuple[GetSetting, list[str]]:
+def _settings(capabilities: Capabilities) -> tuple[GetSetting, list[str]]:
     """Return the stack's settings as its file spells them, and the warnings about that file."""
-    if sdk.is_mocked():
+    if not capabilities.has_local_files:
         return stack_setting, []
     with sdk.as_run_error():
         file = _stack_file()

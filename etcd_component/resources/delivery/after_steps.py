@@ -31,7 +31,6 @@ from etcd_component.plan.delivery.reachability import endpoints_of_new_voters
 from etcd_component.plan.delivery.reachability_problems import warn_of_new_voters
 from etcd_component.plan.delivery.types import CredentialRotation, CredentialRotations
 from etcd_component.render.client_files import ClientBundle
-from etcd_component.resources import sdk
 from etcd_component.resources.delivery import closing_lines
 from etcd_component.resources.delivery.deployer import ClientOnServer
 from etcd_component.resources.delivery.procedure import Goal, Procedure, Site
@@ -92,12 +91,12 @@ class Deliveries:
         self._passwords = {name: passwords[name] for name in plan.hold.users if name in passwords}
         self._later: list[asyncio.Future[None]] = []
         self.left = self.done = pulumi.Output.from_input(plan.rotations)
-        if pulumi.runtime.is_dry_run():
+        if context.capabilities.is_preview:
             # Which rotations stay open depends on which servers answer. Preview them as unknown, so
             # that a saved plan is valid either way.
             if plan.hold:
                 self.left = self.left.apply(lambda _: cast("Any", pulumi.UNKNOWN))
-        elif (plan.clients or plan.hold) and not sdk.is_mocked():
+        elif (plan.clients or plan.hold) and context.capabilities.changes_machines:
             # Open the SSH connections to the clients' servers early, to save time. Skip that during
             # a hold, and during an operation on the members, whose logins through the same bastion
             # could be delayed by a server that does not answer.

@@ -11,8 +11,6 @@ from collections.abc import Collection, Iterable
 from functools import partial
 from pathlib import Path
 
-import pulumi
-
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, run
 from etcd_component.resources.engine.update_end import Before
@@ -26,13 +24,14 @@ class _Hashes(dict[str, str]):
 
 def sha256(source: str) -> str:
     """Return the SHA-256 of a file, which is read only once in each run. Raises RunError."""
-    known = run.current().state(_Hashes)
+    current = run.current()
+    known = current.state(_Hashes)
     if source not in known:
         try:
             with Path(source).open("rb") as stream:
                 known[source] = hashlib.file_digest(stream, "sha256").hexdigest()
         except OSError as error:
-            if sdk.is_mocked():
+            if not current.capabilities.has_local_files:
                 return launcher.NO_FILE
             raise display.run_error(f"{source} cannot be read: {error.strerror}") from None
     return known[source]
@@ -44,7 +43,7 @@ def offer_file(source: str) -> str:
     A preview only computes the hash. Raises RunError.
     """
     name = sha256(source)
-    if not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
+    if run.current().capabilities.changes_machines:
         with sdk.as_run_error(), launcher.using_own_directory():
             link(source, name)
     return name
@@ -56,7 +55,7 @@ def offer_launcher(step: str, *scripts: str) -> None:
     `scripts` are those with which the step may run. The file is checked just before the step,
     because /tmp may be cleaned during a long update.
     """
-    if not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
+    if run.current().capabilities.changes_machines:
         interceptor.before_request(step, partial(_install_launchers, scripts))
 
 
@@ -66,7 +65,7 @@ def offer_launcher_to_deletions(stubs: Collection[str]) -> None:
     That is done at once, because a replacement deletes early, and because the plugin for other
     languages is not told when the deletions begin. A Python program checks the file again then.
     """
-    if stubs and not (sdk.is_mocked() or pulumi.runtime.is_dry_run()):
+    if stubs and run.current().capabilities.changes_machines:
         _install_launchers(stubs)
         interceptor.update_end().before(Before.LAUNCHER, partial(_install_launchers, stubs))
 

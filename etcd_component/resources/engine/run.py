@@ -29,6 +29,7 @@ from etcd_component.observe.pulumi_arguments import Invocation, invocation
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, sdk_check
+from etcd_component.resources.engine.capabilities import Capabilities
 from etcd_component.resources.engine.open_connections import OpenConnections
 from etcd_component.resources.engine.registered_steps import RegisteredSteps
 from etcd_component.resources.guards import failed_steps, last_whole_state
@@ -54,6 +55,8 @@ class EngineRun:
     """The recorded inputs of the steps. Only `rerun_triggers` reads them."""
     secrets_provider: SecretsProvider | None = None
     """What encrypts the state's secrets; None if the program cannot export the state."""
+    capabilities: Capabilities = field(default_factory=Capabilities.detect, kw_only=True)
+    """What this run can use. It is decided here, once."""
     invoked: Invocation = field(default_factory=Invocation)
     """How `pulumi` was called."""
     saved_plan: SavedPlan | None = None
@@ -134,13 +137,18 @@ def current() -> EngineRun:
     Tests share Pulumi's mocks, so under mocks each call returns a new run, except within
     `share_mocked_run`.
     """
-    if sdk.is_mocked():
-        # Imported only here, because the import takes a tenth of a second.
-        from etcd_component.resources.testing import mock_outputs
+    if begun := _find_begun():
+        return begun
+    capabilities = Capabilities.detect()
+    if capabilities.has_engine:
+        return _begin(capabilities, partial(_read, inline=is_inline()))
+    if not capabilities.has_stack:
+        return EngineRun(capabilities=capabilities)
+    # Imported only here, because the import takes a tenth of a second.
+    from etcd_component.resources.testing import mock_outputs
 
-        mock_outputs.install()
-        return _MOCKED.get(None) or EngineRun()
-    return _current(partial(_read, inline=is_inline()))
+    mock_outputs.install()
+    return _MOCKED.get(None) or EngineRun(capabilities=capabilities)
 
 
 @contextmanager
@@ -149,36 +157,47 @@ def read_state_in_background() -> Iterator[None]:
 
     This saves time, because the read mostly waits for Pulumi.
     """
-    if sdk.is_mocked() or __name__ in vars(pulumi.runtime.settings.get_monitor()):
+    capabilities = Capabilities.detect()
+    if _find_begun() or not capabilities.has_engine:
         yield
         return
-    _start_log(warn=lambda _: None)  # `_current` shows any warning later.
+    _start_log(warn=lambda _: None)  # `_begin` shows any warning later.
     with ThreadPoolExecutor(1) as pool:
         state = pool.submit(copy_context().run, partial(_read, inline=is_inline()))
         _record_engine(_find_invocation())
         yield
-        _current(state.result)
+        if not _find_begun():
+            _begin(capabilities, state.result)
 
 
-def _current(read: Callable[[], reading.Past]) -> EngineRun:
+def _find_begun() -> EngineRun | None:
+    """Return the engine's run, if it has begun."""
+    monitor = pulumi.runtime.settings.get_monitor()
+    return vars(monitor).get(__name__) if monitor else None
+
+
+def _begin(capabilities: Capabilities, read: Callable[[], reading.Past]) -> EngineRun:
+    """Begin a run of the engine: read its state, and install what watches it. Raises RunError."""
+    _start_log(display.warn)
+    sdk_check.require_interfaces()
+    invoked = _find_invocation()
+    _record_engine(invoked)
+    with sdk.as_run_error():
+        run = EngineRun(
+            *read(),
+            capabilities=capabilities,
+            invoked=invoked,
+            saved_plan=saved_plan.read(invoked.file("plan")),
+        )
     # Store the run on the resource monitor, which lives exactly as long as the run.
-    own: dict[str, EngineRun] = vars(pulumi.runtime.settings.get_monitor())
-    if __name__ not in own:
-        _start_log(display.warn)
-        sdk_check.require_interfaces()
-        invoked = _find_invocation()
-        _record_engine(invoked)
-        with sdk.as_run_error():
-            own[__name__] = EngineRun(
-                *read(), invoked=invoked, saved_plan=saved_plan.read(invoked.file("plan"))
-            )
-        interceptor.install()
-        sdk.watch_end_of_program(own[__name__].finished, own[__name__].under_way)
-        _keep_whole_state(own[__name__])
-        _watch_failures(own[__name__])
-        _interrupt_quietly(own[__name__])
-        _explain_interruption(own[__name__])
-    return own[__name__]
+    vars(pulumi.runtime.settings.get_monitor())[__name__] = run
+    interceptor.install()
+    sdk.watch_end_of_program(run.finished, run.under_way)
+    _keep_whole_state(run)
+    _watch_failures(run)
+    _interrupt_quietly(run)
+    _explain_interruption(run)
+    return run
 
 
 def _find_invocation() -> Invocation:
@@ -235,7 +254,7 @@ def can_hook() -> bool:
     """
     if message_protocol.runs_under_cli():
         return False
-    if sdk.is_mocked() or pulumi.runtime.is_dry_run() or is_inline():
+    if not current().capabilities.changes_machines or is_inline():
         return False
     is_package = pulumi.runtime.get_root_resource() is None
     return not (is_package or current().invoked.line.is_on("continue-on-error"))
@@ -246,10 +265,9 @@ def keeps_connections() -> bool:
 
     A limited update, such as with `--target`, does not, because it may need no connection.
     """
-    if sdk.is_mocked() or pulumi.runtime.is_dry_run():
-        return False
-    line = current().invoked.line
-    return line.is_whole_update or not line.command
+    run = current()
+    line = run.invoked.line
+    return run.capabilities.changes_machines and (line.is_whole_update or not line.command)
 
 
 def stack_name() -> str:

@@ -12,6 +12,7 @@ from pulumi.runtime import settings
 
 from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor
+from etcd_component.resources.engine.capabilities import Capabilities
 from etcd_component.resources.messages import display
 from etcd_component.toolchain import tested_versions
 
@@ -22,7 +23,7 @@ def require_interfaces() -> None:
         raise _unsupported_sdk_error(f"lacks {missing}, which etcd-component needs")
 
 
-def require_intercepted(component: pulumi.ComponentResource) -> None:
+def require_intercepted(component: pulumi.ComponentResource, capabilities: Capabilities) -> None:
     """End the program with a RunError if the component's registration bypasses the interceptor.
 
     The interceptor is our set of patches of the SDK's gRPC client. Call this before the component
@@ -32,7 +33,7 @@ def require_intercepted(component: pulumi.ComponentResource) -> None:
     Only the component's registration is checked, because the stack and the program's own resources
     may be sent before the interceptor is installed.
     """
-    if sdk.is_mocked():
+    if not capabilities.has_engine:
         return
     seen_urns = interceptor.install().seen_urns
 

@@ -16,7 +16,6 @@ from etcd_component.advice.text import render
 from etcd_component.model import Login
 from etcd_component.remote_agent import sudo_probe
 from etcd_component.remote_agent.command_line import command_line
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, run
 from etcd_component.resources.engine.rerun_triggers import Scripts
 from etcd_component.shared.io.printable import printable
@@ -50,9 +49,10 @@ def guard(
     The step fails and not the program, so that `--target` and `--continue-on-error` work as for a
     machine that is down. The state keeps no inputs of a failed step.
     """
-    if pulumi.runtime.is_dry_run() or sdk.is_mocked() or not isinstance(stdin, pulumi.Output):
+    current = run.current()
+    if not current.capabilities.changes_machines or not isinstance(stdin, pulumi.Output):
         return scripts, stdin
-    state, account = run.current().state(_RunState), account_of(login)
+    state, account = current.state(_RunState), account_of(login)
     if (
         account in state.cleared
         or not login.sudo

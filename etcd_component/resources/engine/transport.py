@@ -252,7 +252,7 @@ def _awaits_host_key(login: Login) -> bool:
 
     Only a preview may continue without the key, so an update raises RunError instead.
     """
-    if login.host_key or not login.first_use or sdk.is_mocked():
+    if login.host_key or not login.first_use or not run.current().capabilities.has_machines:
         return False
     if pulumi.runtime.is_dry_run():
         return True

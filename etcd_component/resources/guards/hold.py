@@ -44,7 +44,7 @@ def place_before(
     even if the Command will not run.
     """
     hold, model = steps.plan.delivery.hold, steps.model
-    if not hold or model.lost or model.is_absent or pulumi.runtime.is_dry_run() or sdk.is_mocked():
+    if not hold or model.lost or model.is_absent or not steps.context.capabilities.changes_machines:
         return pulumi.ResourceOptions()
     will_run = steps.machine.reruns.will_run(name, Scripts(create), stdin, ())
 

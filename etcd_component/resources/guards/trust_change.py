@@ -34,7 +34,7 @@ class TrustGuard:
         change = context.plan.trust_change
         self._voters = change.voters
         self._pending = change.at_restart if restarts else change.at_install[-1:]
-        if pulumi.runtime.is_dry_run() or sdk.is_mocked() or not self._voters[1:]:
+        if not context.capabilities.changes_machines or not self._voters[1:]:
             self._pending = ()
         self._watch: TrustChangeWatch | None = None
         self._proven = context.patroni.ready_for_tls_change if context.patroni else frozenset()

@@ -98,9 +98,9 @@ def follow_deletions() -> None:
 
     Do nothing under `etcd-cluster`, which reads the output from the steps' rows itself.
     """
-    if sdk.is_mocked() or pulumi.runtime.is_dry_run():
-        return
     current = run.current()
+    if not current.capabilities.changes_machines:
+        return
     state = current.state(_RunState)
     if not (state.follows_deletions or message_protocol.runs_under_cli()):
         state.follows_deletions = True

@@ -19,7 +19,6 @@ from etcd_component.advice.text import Text, render
 from etcd_component.etcd_api.errors import ConnectionRefused, ConnectTimeout, Unreachable
 from etcd_component.model import Cluster, Instance, Login
 from etcd_component.plan.types import ClusterPlan
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
@@ -44,9 +43,10 @@ def report(
     `members` are the join Commands by instance name. A preview skips members that are yet to join
     or to change; an update checks once all in `finished` are done.
     """
-    if sdk.is_mocked():
+    current = run.current()
+    if not current.capabilities.has_machines:
         return
-    cluster, shown = plan.cluster, run.current().state(ShownWarnings)
+    cluster, shown = plan.cluster, current.state(ShownWarnings)
     if pulumi.runtime.is_dry_run():
         cluster = with_previous_ports(plan.previous, cluster)
 

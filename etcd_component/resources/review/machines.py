@@ -33,7 +33,7 @@ async def add_resource_ids(
             each
             for part in ("", ".address", ".ssh_host", ".host_key")
             for source in arguments.sources.get(places[instance.seq] + part, ())
-            for each in await sdk.ids_of(source)
+            for each in await sdk.ids_of(source, has_engine=arguments.capabilities.has_engine)
         ]
         # Keep only a digest, because an ID may be long or secret.
         digests = (hashlib.sha256(each.encode()).hexdigest()[:16] if each else None for each in ids)

@@ -77,7 +77,7 @@ class UpdateReview:
         """
         self._run, self._requested, self._whole_stack = run.current(), configuration, whole_stack
         self._report = Reporter(self._run, words)
-        self._has_machines = not (configuration.placeholders or sdk.is_mocked())
+        self._has_machines = self._run.capabilities.has_machines and not configuration.placeholders
         is_offline = pulumi.runtime.is_dry_run() and not configuration.drift
         self._may_connect = self._has_machines and not is_offline
         self._drift: DriftObserver | None = None

@@ -19,7 +19,6 @@ from etcd_component.plan.adoption import adopted_cluster
 from etcd_component.plan.build import plan_cluster, plan_stack
 from etcd_component.plan.run_context import RunContext
 from etcd_component.plan.types import ClusterPlan, StackPlan
-from etcd_component.resources import sdk
 from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.engine.registered_steps import RegisteredSteps
 from etcd_component.resources.engine.run import EngineRun, stack_name
@@ -78,7 +77,7 @@ def context(run: EngineRun, *, whole_stack: bool) -> RunContext:
         undeclared=frozenset(recorded - handled),
         commands=frozenset(run.state(RegisteredSteps).names),
         has_prerequisites=declarations.has_prerequisites,
-        can_check_restores=bool(run.previous.resources) or not sdk.is_mocked(),
+        can_check_restores=bool(run.previous.resources) or run.capabilities.has_local_files,
         has_sudo_password=sudo_password.is_given(),
         stack=stack_name(),
     )

@@ -9,7 +9,6 @@ from dataclasses import asdict
 import pulumi
 
 from etcd_component.advice.text import Text, render
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display
@@ -27,8 +26,9 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
     adoption, cluster = context.plan.adoption, context.cluster
     if adoption is None:
         return []
-    may_lack_review = sdk.is_mocked() or (pulumi.runtime.is_dry_run() and not adoption.has_begun)
-    if cluster.settings.adoption is None and not may_lack_review:
+    capabilities = context.capabilities
+    needs_review = capabilities.has_machines and (adoption.has_begun or not capabilities.is_preview)
+    if cluster.settings.adoption is None and needs_review:
         raise display.run_error(
             f"cluster {cluster.name} cannot be adopted before its nodes are inspected. Fix: create"
             " the components from the unchanged models of `ReviewedStack`, which inspects them"

@@ -20,7 +20,6 @@ from etcd_component.remote_agent.command_line import (
     start_script,
     with_option,
 )
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, run
 from etcd_component.resources.engine.rerun_triggers import Scripts
 from etcd_component.resources.engine.transport import StepCommand
@@ -147,7 +146,7 @@ def _with_terms(lines: Scripts, terms: Terms, is_unchanged: pulumi.Output[bool])
 def _pack() -> str:
     """Write the agent's file, and return its local path. Raises RunError."""
     try:
-        path = "agent" if sdk.is_mocked() else agent_file.put()
+        path = agent_file.put() if run.current().capabilities.has_local_files else "agent"
     except OSError as error:
         directory = Path(agent_file.PATH).parent.absolute()
         place = directory if directory.exists() else directory.parent

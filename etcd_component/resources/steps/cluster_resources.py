@@ -11,6 +11,7 @@ from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.desired_state import cluster_document
+from etcd_component.resources.engine.capabilities import Capabilities
 from etcd_component.resources.guards.last_reached_voter import guard_removal
 from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps import access, fenced_machines, restore
@@ -55,6 +56,7 @@ class ClusterResources:
         sources: Mapping[str, Sources],
         servers: Servers,
         *,
+        capabilities: Capabilities,
         patroni: PatroniBaseline | None,
         is_retained: bool = False,
     ) -> None:
@@ -64,7 +66,7 @@ class ClusterResources:
         is empty for a cluster from an inventory.
         """
         # Prepare credentials and files. Only a member that is down may be restarted here.
-        context = create_credentials(parent, plan, patroni, is_retained=is_retained)
+        context = create_credentials(parent, plan, capabilities, patroni, is_retained=is_retained)
         fenced_machines.record(context, context.child_options)
         nodes = prepare_nodes(context, sources)
         passwords = access.user_passwords(context, context.child_options)

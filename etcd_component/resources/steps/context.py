@@ -8,6 +8,7 @@ import pulumi
 
 from etcd_component.model import Cluster, resource_names
 from etcd_component.plan.types import ClusterPlan
+from etcd_component.resources.engine.capabilities import Capabilities
 from etcd_component.resources.engine.transport import FormatRecord
 from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps.client_certificates import ClientCertificates
@@ -21,6 +22,8 @@ class ClusterContext:
     """A cluster's plan, CAs, credentials and resource options, which every phase needs."""
 
     plan: ClusterPlan
+    capabilities: Capabilities
+    """What the run can use, such as machines."""
     patroni: PatroniBaseline | None
     """Patroni's state before the update. None in a preview and under mocks."""
     pki: Pki

@@ -20,7 +20,6 @@ from etcd_component.plan.access.types import UNTRIED, Disconnects
 from etcd_component.plan.types import ClusterPlan, names_of
 from etcd_component.remote_agent import calls
 from etcd_component.remote_agent.calls import Agent, CallError
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, rerun_triggers, run
 from etcd_component.resources.engine.transport import StepCommand
 from etcd_component.resources.messages import display, node_warnings
@@ -49,9 +48,10 @@ def schedule(
     """
     plan = context.plan
     owed = plan.disconnects.owed
-    if sdk.is_mocked() or not (owed.pending or plan.disconnects.may_take_more):
+    may_be_due = owed.pending or plan.disconnects.may_take_more
+    if not (may_be_due and context.capabilities.has_machines):
         return pulumi.Output.from_input(_encode(Disconnects(owed.number)))
-    if pulumi.runtime.is_dry_run():
+    if context.capabilities.is_preview:
         # Which members answer is unknown. Say so, to keep a saved plan valid either way.
         is_open = owed.pending or plan.delivery.hold or plan.has_operation
         return pulumi.Output.from_input(pulumi.UNKNOWN if is_open else _encode(owed))

@@ -19,7 +19,6 @@ from etcd_component.plan.types import ClusterPlan
 from etcd_component.remote_agent import calls
 from etcd_component.remote_agent.calls import Agent
 from etcd_component.render.leader_zone import is_due
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering, rerun_triggers, run
 from etcd_component.resources.messages import display, node_warnings
 from etcd_component.resources.steps.context import ClusterContext
@@ -60,7 +59,7 @@ def with_leader_placed(
     voters = Zones.from_cluster(cluster).preferred_leaders(
         each.name for each in cluster.voters if not each.is_absent
     )
-    if not voters or pulumi.runtime.is_dry_run() or sdk.is_mocked():
+    if not voters or not context.capabilities.changes_machines:
         return steps
     line = run.current().invoked.line
     if not line.is_whole_update:

@@ -14,7 +14,6 @@ import pulumi
 from etcd_component.advice.text import Text
 from etcd_component.model import Instance
 from etcd_component.remote_agent.calls import Agent, CallError
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering
 from etcd_component.resources.messages import display
 from etcd_component.resources.steps.context import ClusterContext
@@ -32,7 +31,7 @@ def pass_to_seed(
     others = [each for each in context.cluster.present if each.name != seed.name]
 
     async def pass_on() -> None:
-        if not others or pulumi.runtime.is_dry_run() or sdk.is_mocked():
+        if not others or not context.capabilities.changes_machines:
             return
         failed, owner = await ordering.find_unfinished(after).future(), await context.owner.future()
         if failed or not owner:

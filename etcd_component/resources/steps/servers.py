@@ -23,7 +23,6 @@ from etcd_component.model import (
     stored_servers,
     unnamed_keys,
 )
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.declarations import Declarations
 from etcd_component.resources.messages import display
@@ -77,8 +76,7 @@ class Servers:
 
     @property
     def _connects(self) -> bool:
-        is_offline = pulumi.runtime.is_dry_run() or sdk.is_mocked()
-        return not is_offline and self._run.invoked.line.is_whole_update
+        return self._run.capabilities.changes_machines and self._run.invoked.line.is_whole_update
 
     async def _resolve(
         self, component: pulumi.Resource, late: LateServers | None
@@ -140,7 +138,9 @@ class Servers:
         record = {
             name: each.assuming(self._recorded.get(name)) for name, each in deliveries.items()
         }
-        lasting = record if self._connects or sdk.is_mocked() else self._recorded
+        # An update that skips its servers, as with `--target`, keeps their previous record.
+        skips_servers = self._run.capabilities.has_machines and not self._connects
+        lasting = self._recorded if skips_servers else record
         storable = self._without_unnamed_keys(lasting)
         return pulumi.Output.secret(stored_servers.encode(storable, self._cluster.terms))
 

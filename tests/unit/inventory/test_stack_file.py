@@ -3,7 +3,6 @@
 import textwrap
 from collections.abc import Callable
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -19,6 +18,7 @@ from etcd_component.inventory.stack_file import (
 )
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.resources.components import program
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 
 ENGINE: dict[str, Any] = {
     "010": 8,
@@ -239,11 +239,11 @@ def test_a_secret_that_was_set_to_an_empty_text_gets_a_warning(tmp_path, written
 @pytest.mark.parametrize("other_file", [None, "other.yaml"])
 def test_the_error_for_an_empty_stack_names_its_file(other_file, tmp_path, monkeypatch):
     (tmp_path / "Pulumi.yaml").write_text("stackConfigDir: stacks\n")
-    monkeypatch.setattr(program.sdk, "is_mocked", lambda: False)
+    as_in_a_real_run(monkeypatch, program)
     monkeypatch.setattr(program.pulumi, "get_root_directory", lambda: str(tmp_path))
     monkeypatch.setattr(program.pulumi, "get_stack", lambda: "prod")
     monkeypatch.setattr(program.run, "stack_name", lambda: "prod")
-    monkeypatch.setattr(program.run, "current", lambda: SimpleNamespace(previous=None))
+    monkeypatch.setattr(program.run, "current", lambda: program.run.EngineRun(None))
     monkeypatch.setattr(program, "config_file", lambda _: other_file and tmp_path / other_file)
     with pytest.raises(InvalidInventory) as refused:
         program.load({}.get, {})
@@ -259,14 +259,18 @@ def read_password(request, tmp_path, monkeypatch):
     """Returns root's password from a stack file's text. Pulumi has taken it for an octal number."""
     file, passed = tmp_path / "Pulumi.prod.yaml", "2054353"
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(program.sdk, "is_mocked", lambda: False)
+    as_in_a_real_run(monkeypatch, program)
     monkeypatch.setattr(program, "_stack_file", lambda: ("prod", tmp_path, file))
     monkeypatch.setattr(program, "stack_setting", {"etcd_root_password": passed}.get)
     monkeypatch.setattr(Stack, "values", {"etcd:etcd_root_password": passed})
 
     def read(text):
         file.write_text(text)
-        get = program._settings()[0] if request.param == "program" else Stack("prod")._get
+        get = (
+            program._settings(program.run.EngineRun().capabilities)[0]
+            if request.param == "program"
+            else Stack("prod")._get
+        )
         return get("etcd_root_password")
 
     return read

@@ -22,6 +22,7 @@ from etcd_component.state.editing import Uninstall
 from tests.support.running.waiting import NEVER
 from tests.unit.helpers.codes import Code
 from tests.unit.helpers.nodes.local_shell import with_start_file
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 
 LOGIN = Login("node", 22, "o'dd $user", sudo=True)
 SECRET = "sesame"
@@ -125,7 +126,7 @@ def steps(monkeypatch):
     """A function that returns the inputs of two steps with a secret."""
     current = run.EngineRun()
     monkeypatch.setattr(run, "current", lambda: current)
-    monkeypatch.setattr(secret_inputs.sdk, "is_mocked", lambda: False)
+    as_in_a_real_run(monkeypatch, secret_inputs)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
 
     async def step(will_run):

@@ -29,6 +29,7 @@ from etcd_component.ssh.diagnosis.plugin_errors import explanation
 from etcd_component.state.editing import Uninstall
 from etcd_component.state.records.stack import StackRecord
 from etcd_component.status.collect import members, relay, scopes, signs_of_life
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 
 LOGIN = Login("127.0.0.1", 1, "root")
 
@@ -95,7 +96,7 @@ def test_another_error_of_the_system_is_not_reworded():
 @pytest.mark.parametrize("number", [errno.EROFS, errno.EACCES])
 def test_a_read_only_project_is_named_with_the_fix(monkeypatch, tmp_path, number):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(sdk, "is_mocked", lambda: False)
+    as_in_a_real_run(monkeypatch, agent_delivery)
     monkeypatch.setattr(agent_file, "put", failing(number, ".etcd-node"))
     with pytest.raises(pulumi.RunError, match=f"cannot write to {tmp_path} .*Fix: "):
         agent_delivery._pack()

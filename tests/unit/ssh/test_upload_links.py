@@ -13,6 +13,7 @@ from etcd_component.resources.engine import local_files
 from etcd_component.ssh import launcher
 from etcd_component.ssh.connections import sharing
 from etcd_component.ssh.errors import WorkstationError
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 
 CONTENT = b"the agent"
 NAME = hashlib.sha256(CONTENT).hexdigest()
@@ -69,7 +70,7 @@ def test_old_links_into_deleted_checkouts_are_removed(sources, own):
 
 def test_something_else_in_the_place_of_a_link_gets_advice_that_works(own, tmp_path, monkeypatch):
     monkeypatch.setattr(local_files, "sha256", lambda _: NAME)
-    monkeypatch.setattr(local_files.sdk, "is_mocked", lambda: False)
+    as_in_a_real_run(monkeypatch, local_files)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
     (source := tmp_path / "agent").write_bytes(CONTENT)
     (own / NAME).mkdir()

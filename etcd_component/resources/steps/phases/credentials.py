@@ -9,6 +9,7 @@ from etcd_component.model import resource_names
 from etcd_component.plan.patroni.types import DepartureKind
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.resources.engine import clock, ordering, random_values, transport
+from etcd_component.resources.engine.capabilities import Capabilities
 from etcd_component.resources.guards.known_members import wait_before
 from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps.client_certificates import ClientCertificates
@@ -38,6 +39,7 @@ class IssuedCertificates:
 def create_credentials(
     parent: pulumi.Resource,
     plan: ClusterPlan,
+    capabilities: Capabilities,
     patroni: PatroniBaseline | None,
     *,
     is_retained: bool,
@@ -70,6 +72,7 @@ def create_credentials(
     root = root_credentials(cluster, plan.access.root, owner.output, ordering.after([owner], child))
     return ClusterContext(
         plan=plan,
+        capabilities=capabilities,
         patroni=patroni,
         pki=pki,
         clients=clients,

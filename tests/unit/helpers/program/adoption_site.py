@@ -18,6 +18,7 @@ from etcd_component.state.decoding.stack import stack_record
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.status.discovery import patroni_scopes
 from etcd_component.status.discovery.inspection import Inspection
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.helpers.program.recording import recorded, run_after
 from tests.unit.helpers.state.exported import export
 
@@ -112,13 +113,7 @@ class Site:
 @pytest.fixture
 def site(read, context, monkeypatch):
     site = Site(read, context)
-
-    class Real:
-        """What the review asks of the SDK in a real run."""
-
-        is_mocked = staticmethod(lambda: False)
-
-    monkeypatch.setattr(phases, "sdk", Real)
+    as_in_a_real_run(monkeypatch, phases)
     monkeypatch.setattr(observation, "silent_ports", lambda _: [])
     monkeypatch.setattr(observation.uploads, "observe", lambda _: {})
     monkeypatch.setattr(inspecting, "inspect", site.inspect)

@@ -275,10 +275,6 @@ def record(
     A `provider` answers in place of the usual mocks, with real keys and certificates.
     """
     recording = Recording() if recording is None else recording
-    shared = run_after(before)
-    if not review:
-        shared.state(ReviewedClusters).mark(model.name for model in models)
-    shared.saved_plan = plan
     can_sign = provider is not None
     provider = provider or _Provider(preview=preview, state=state)
     mocks.set_mocks(
@@ -288,6 +284,10 @@ def record(
         preview=preview,
         monitor=_Monitor(provider, recording),
     )
+    shared = run_after(before)
+    if not review:
+        shared.state(ReviewedClusters).mark(model.name for model in models)
+    shared.saved_plan = plan
 
     # All runs of a process share the root resource, which would keep their resources in memory.
     pulumi.runtime.get_root_resource()._childResources.clear()

@@ -48,7 +48,6 @@ def refusal(previous, size=2, **settings):
     with (
         mock.patch.object(run, "current", return_value=run_after(previous)),
         mock.patch("pulumi.runtime.is_dry_run", return_value=False),
-        mock.patch("etcd_component.resources.sdk.is_mocked", return_value=True),
     ):
         try:
             UpdateReview(Configuration((cluster(size, **settings),), (), drift=False)).perform()

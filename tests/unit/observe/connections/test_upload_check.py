@@ -12,14 +12,14 @@ from etcd_component.model.login import Transport
 from etcd_component.observe.connections import uploads
 from etcd_component.plan.machines import connections
 from etcd_component.plan.observations import UploadTrial
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.engine.run import EngineRun
-from etcd_component.resources.review import observation
+from etcd_component.resources.review import observation, phases
 from etcd_component.resources.review.phases import UpdateReview
 from etcd_component.ssh import Login, client
 from tests.unit.helpers.plan.checking import in_run
 from tests.unit.helpers.plan.plans import plan_of, stack_plan_of
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import record_of, state_after
 
@@ -63,7 +63,7 @@ def test_a_running_member_is_checked_only_before_an_upload(monkeypatch):
 def test_the_update_is_refused_before_any_step(monkeypatch):
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
     monkeypatch.setattr(run, "current", EngineRun)
-    monkeypatch.setattr(sdk, "is_mocked", lambda: False)
+    as_in_a_real_run(monkeypatch, phases)
     monkeypatch.setattr(observation, "silent_ports", lambda _: [])
     monkeypatch.setattr(uploads, "try_upload", lambda _: UploadTrial("it is full"))
     with pytest.raises(

@@ -10,7 +10,6 @@ from etcd_component.inventory import Configuration
 from etcd_component.observe.nodes import installed_instances
 from etcd_component.plan.members.removals import refuse_unsafe
 from etcd_component.preview.removals import describe_replaced
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import run
 from etcd_component.resources.messages import display
 from etcd_component.resources.review import phases
@@ -19,6 +18,7 @@ from etcd_component.status.collect import nodes
 from tests.unit.helpers.model.models import THREE, etcd
 from tests.unit.helpers.plan.checking import having_seen
 from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.helpers.state.exported import stack_of
 from tests.unit.helpers.state.states import after_update_to
 
@@ -40,7 +40,7 @@ def update(previous, monkeypatch):
     """Review the renumbering, given the machine's answer; returns the warnings."""
     warnings = []
     monkeypatch.setattr(run, "current", lambda: run.EngineRun(previous))
-    monkeypatch.setattr(sdk, "is_mocked", lambda: False)
+    as_in_a_real_run(monkeypatch, phases)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
     monkeypatch.setattr(phases.UpdateReview, "_observe_for", lambda _, _stage, plan: plan)
     monkeypatch.setattr(display, "show", lambda message: warnings.append(str(message)))

@@ -12,6 +12,7 @@ from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.restore.restore_source import FoundBackup, locate
 from etcd_component.preview.changes.restore import describe_replacement
 from etcd_component.remote_agent.calls import Agent, CallError
+from etcd_component.resources.review import phases, planning
 from etcd_component.shared.backups.backup_names import BackupName, stack_of
 from etcd_component.shared.restore.sources import Entry
 from etcd_component.ssh import client
@@ -19,6 +20,7 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.helpers.program.recording import cluster, record, recorded
 from tests.unit.helpers.state.exported import state_after
 
@@ -173,10 +175,9 @@ def test_a_restore_is_undone_with_the_copy_that_has_most_writes(find):
 
 def test_the_component_decides_alike_without_a_review(find, monkeypatch):
     expected, previous = find([backup(HOUR)], [backup(9)]), formed()
-    monkeypatch.setattr("etcd_component.resources.sdk.is_mocked", lambda: False)
+    as_in_a_real_run(monkeypatch, phases, planning)
     monkeypatch.setattr("etcd_component.resources.review.observation.silent_ports", lambda _: [])
     monkeypatch.setattr("etcd_component.observe.connections.uploads.observe", lambda _: {})
-    monkeypatch.setattr("etcd_component.resources.engine.run.can_hook", lambda: False)
     monkeypatch.setattr(
         "etcd_component.observe.restore.restore_progress.with_progress",
         lambda plan, _: (plan.cluster, ()),

@@ -12,7 +12,9 @@ from pulumi.runtime.stack import massage
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.resources import sdk
 from etcd_component.resources.components import inputs
+from etcd_component.resources.engine.run import EngineRun
 from tests.unit.helpers.program import recording
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.resources.programs import ADDRESS, nodes, record
 
 SECRET = "s3cr3t line\n" * 9
@@ -36,10 +38,10 @@ def test_error_repeats_no_secret_output(args):
 
 @pytest.mark.parametrize("place", ["backup.passphrase", "users", "rm_data", "ssh.bastion"])
 def test_output_without_a_value_selects_no_default_but_for_a_login(monkeypatch, place):
-    monkeypatch.setattr(sdk, "is_mocked", lambda: False)
+    as_in_a_real_run(monkeypatch, inputs)
 
     def program():
-        arguments = inputs.Inputs({place: pulumi.Output.from_input(None)})
+        arguments = inputs.Inputs({place: pulumi.Output.from_input(None)}, EngineRun())
         arguments.start("etcd", arguments.resolve())
 
     refused = pytest.raises(pulumi.RunError, match=f"{place} is an output without a value")
@@ -86,7 +88,7 @@ def test_exported_cluster_has_its_outputs_and_no_login(args):
 
 @pytest.mark.parametrize("fails", [False, True])
 def test_program_that_fails_has_not_declared_all_its_clusters(monkeypatch, fails):
-    root = SimpleNamespace(register_outputs=lambda _: None)
+    root = SimpleNamespace(register_outputs=lambda _: None, _outputs_registered=True)
     monkeypatch.setattr(pulumi.runtime, "get_root_resource", lambda: root)
     sdk.watch_end_of_program([], [])
     with contextlib.suppress(KeyError):

@@ -9,11 +9,11 @@ import yaml
 from etcd_component import EtcdCluster, Monitor, MonitorArgs, load
 from etcd_component.inventory.arguments.table import SHAPES
 from etcd_component.inventory.exposed_secrets import in_settings, is_exposed
-from etcd_component.resources import sdk
 from etcd_component.resources.components import program as loading
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.values import as_secret
 from tests.unit.helpers.program import recording
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.helpers.state.exported import export, stack_of
 from tests.unit.resources.programs import ADDRESS, nodes, record, said, unknown
 
@@ -205,7 +205,7 @@ def test_a_program_that_loads_the_settings_itself_is_refused_too(monkeypatch, tm
 
     def program():
         with monkeypatch.context() as real:
-            real.setattr(sdk, "is_mocked", lambda: False)
+            as_in_a_real_run(real, loading)
             real.setattr(loading.inventory, "load", offline)
             (model,) = load(values.get, {}).clusters
         EtcdCluster("etcd", model)

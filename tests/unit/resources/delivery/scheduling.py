@@ -17,6 +17,7 @@ from tests.unit.helpers.clients.simulated_servers import (
     Machine,
     World,
 )
+from tests.unit.helpers.program.real_run import real_capabilities
 from tests.unit.helpers.program.recording import cluster, node
 
 LATE = "10.10.20.12"
@@ -34,7 +35,7 @@ class Engine:
         self.has_operation = self.deletes_instances = self.expects_no_changes = False
         self.keeps_connections, self.root = True, "the stack"
         self.run, self.display = mock.Mock(failed=[], has_acted=False), mock.Mock()
-        self.sdk, self.interceptor = mock.Mock(is_mocked=lambda: False), mock.Mock()
+        self.interceptor = mock.Mock()
         self.run.invoked.line.is_on = lambda _: self.expects_no_changes
         for name, fake in {
             "run.current": lambda: self.run,
@@ -43,7 +44,6 @@ class Engine:
             "pulumi.runtime.get_root_resource": lambda: self.root,
             "ordering.find_unfinished": lambda _: known(["a step"] if self.has_failed else []),
             "rerun_triggers.has_run": lambda _: asyncio.sleep(0, self.has_run),
-            "sdk": self.sdk,
             "interceptor": self.interceptor,
             "display": self.display,
             "primaries": mock.Mock(),
@@ -73,6 +73,7 @@ class Engine:
         )
         context = SimpleNamespace(
             plan=plan,
+            capabilities=real_capabilities(is_preview=self.is_preview),
             patroni=self.patroni,
             child_options=None,
             cluster=cluster(1, clients=self.clients),

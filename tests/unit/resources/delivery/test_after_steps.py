@@ -4,7 +4,6 @@ import asyncio
 import threading
 from contextlib import nullcontext
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pulumi
 import pytest
@@ -22,6 +21,7 @@ from tests.unit.helpers.clients.simulated_servers import (
     Machine,
     World,
 )
+from tests.unit.helpers.program.real_run import as_in_a_real_run, as_under_mocks
 from tests.unit.helpers.program.recording import cluster, node, record, recorded
 from tests.unit.helpers.state.exported import export, record_of
 
@@ -54,7 +54,7 @@ def world(monkeypatch):
         recorded(model(size))
     world = World()
     world.warnings = []
-    monkeypatch.setattr(after_steps, "sdk", SimpleNamespace(is_mocked=lambda: False))
+    as_in_a_real_run(monkeypatch, after_steps)
     monkeypatch.setattr(after_steps, "Site", lambda *_: world.site)
     monkeypatch.setattr("pulumi.warn", world.warnings.append)
     return world
@@ -78,7 +78,7 @@ def test_a_preview_visits_nobody(world):
 
 
 def test_mocks_visit_nobody(world, monkeypatch):
-    monkeypatch.setattr(after_steps.sdk, "is_mocked", lambda: True)
+    as_under_mocks(monkeypatch)
     update(model(password="new"))
     assert world.visits == []
 
@@ -194,7 +194,7 @@ def test_without_a_new_password_late_servers_are_awaited_and_visited_once(world,
 def test_a_password_waits_for_outputs_that_no_update_has_resolved(world, resolve_late, monkeypatch):
     by_hand = model(delivery=None)
     with monkeypatch.context() as mocked:
-        mocked.setattr(after_steps.sdk, "is_mocked", lambda: True)
+        as_under_mocks(mocked)
         recorded(by_hand)
     world.read = ScopesReading
     resolve_late(main=HOSTS)

@@ -52,7 +52,7 @@ def test_a_state_in_another_form_ends_the_run(answers, answer):
 
 def test_a_resource_of_another_process_has_its_id_unless_it_was_skipped(answers):
     async def ids(urn):
-        return await sdk.ids_of(pulumi.resource.DependencyResource(urn))
+        return await sdk.ids_of(pulumi.resource.DependencyResource(urn), has_engine=True)
 
     answers["pulumi:pulumi:getResource", ("urn", URN)] = {"id": "i-1"}
     answers["pulumi:pulumi:getResource", ("urn", f"{URN}-skipped")] = f"unknown resource {URN}"

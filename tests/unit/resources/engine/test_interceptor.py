@@ -11,10 +11,10 @@ from pulumi.runtime import resource, settings
 from pulumi.runtime.proto.resource_pb2 import RegisterResourceRequest
 
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import interceptor, sdk_check
 from etcd_component.resources.engine.update_end import After, Before
 from etcd_component.testing import EtcdMocks
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 
 COMPONENTS = {
     "cluster": lambda: EtcdCluster("etcd", {"nodes": [{"seq": 1, "address": "127.0.0.1"}]}),
@@ -35,7 +35,7 @@ def new_run(monkeypatch):
 @pytest.fixture
 def mocks(monkeypatch):
     """Mocks under which the check runs as it does under an engine."""
-    monkeypatch.setattr(sdk_check, "sdk", Mock(is_mocked=lambda: False, require=sdk.require))
+    as_in_a_real_run(monkeypatch, sdk_check)
     return EtcdMocks()
 
 

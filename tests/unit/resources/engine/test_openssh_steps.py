@@ -24,12 +24,14 @@ from etcd_component.model import (
 from etcd_component.model.login import AUTHORITY
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import receive
+from etcd_component.resources.engine import transport
 from etcd_component.ssh import launcher, launcher_stub
 from etcd_component.state import editing, steps
 from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.last_update import parse
 from etcd_component.state.values import reveal
 from etcd_component.testing import EtcdMocks
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.helpers.program.recording import cluster, node, record, recorded
 from tests.unit.helpers.state.transports import (
     changed_steps,
@@ -105,19 +107,12 @@ def test_another_launcher_reaches_only_the_steps_that_run_anyway(monkeypatch):
 )
 def test_a_preview_leaves_words_open_and_keeps_their_number(monkeypatch, changes, unknown):
     """The plugin drops a list that is unknown as a whole, and a saved plan fixes its length."""
-    monkeypatch.setattr("etcd_component.resources.engine.transport.sdk", _NotMocked())
+    as_in_a_real_run(monkeypatch, transport)
     preview = record(with_openssh(cluster(), **changes), preview=True)
     words = preview.resources[LOCAL, "etcd-1-config"].inputs["interpreter"]
     assert words.count(UNKNOWN) == unknown
     gate = replace(LOGIN, host="gate")
     assert len(words) == len(launcher.interpreter(replace(LOGIN, user="ops", bastion=gate)))
-
-
-class _NotMocked:
-    def __getattr__(self, name):
-        from etcd_component.resources import sdk
-
-        return (lambda: False) if name == "is_mocked" else getattr(sdk, name)
 
 
 def test_a_lost_machine_keeps_its_steps_and_needs_no_file(tmp_path):

@@ -16,6 +16,7 @@ from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import parse
 from tests.unit.helpers.agent_calls import answer_calls
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.helpers.program.recording import Recording, cluster, node, record, recorded
 from tests.unit.helpers.state.exported import export
 
@@ -35,7 +36,7 @@ def update(model, **options):
 def ssh(monkeypatch):
     recorded(edited())
     run_once = Mock(return_value=(0, "ok [etcd-node hold done]", ""))
-    monkeypatch.setattr(hold, "sdk", Mock(is_mocked=lambda: False))
+    as_in_a_real_run(monkeypatch, hold)
     monkeypatch.setattr(client, "run_once", run_once)
     return run_once
 

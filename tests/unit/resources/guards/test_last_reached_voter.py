@@ -29,6 +29,7 @@ from tests.unit.helpers.clients.firewalls import ENDPOINTS, TIMEOUT, FirewalledW
 from tests.unit.helpers.clients.simulated_servers import MAIN, PRIMARY, REPLICA
 from tests.unit.helpers.plan.checking import in_run
 from tests.unit.helpers.plan.plans import stack_plan_of
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.helpers.program.recording import Recording, cluster, record, recorded
 from tests.unit.helpers.state.exported import export
 
@@ -75,7 +76,7 @@ class Update(FirewalledWorld):
         self.during_wait()
 
     def with_delivery(self):
-        self._patch.setattr(after_steps, "sdk", SimpleNamespace(is_mocked=lambda: False))
+        as_in_a_real_run(self._patch, after_steps)
         self._patch.setattr(after_steps, "Site", lambda *_: self.site)
         return self
 

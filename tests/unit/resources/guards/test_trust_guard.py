@@ -1,6 +1,5 @@
 """The steps of a change of TLS wait for the watch over Patroni."""
 
-from types import SimpleNamespace
 from unittest.mock import AsyncMock, Mock
 
 import pulumi
@@ -8,6 +7,7 @@ import pytest
 
 from etcd_component.resources.guards import trust_change
 from etcd_component.status.trust_change.outcomes import UnprovenError
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.helpers.program.recording import cluster, record
 from tests.unit.helpers.state.states import after
 
@@ -18,10 +18,7 @@ NARROW = {"options": {"tls-min-version": "TLS1.3"}}
 def check(monkeypatch):
     mock = Mock()
     monkeypatch.setattr(trust_change.TrustChangeWatch, "check", mock)
-    sdk = SimpleNamespace(
-        is_mocked=lambda: False, show_errors_once=trust_change.sdk.show_errors_once
-    )
-    monkeypatch.setattr(trust_change, "sdk", sdk)
+    as_in_a_real_run(monkeypatch, trust_change)
     return mock
 
 

@@ -29,6 +29,7 @@ from etcd_component.state.last_update import parse
 from etcd_component.state.records.credential_rotation import CredentialRotations
 from etcd_component.status.collect import leaders
 from tests.unit.helpers.clients.simulated_servers import MAIN, PASSWORD, PRIMARY, REPLICA, World
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.helpers.program.recording import cluster, record, recorded
 from tests.unit.helpers.state.exported import export
 
@@ -58,10 +59,8 @@ def waits(world, monkeypatch):
             state[ran]["stdout"] = f"again\n{state[ran]['stdout']}"
         end, reading = UpdateEnd(), Future()
         reading.set_result(World().read())
-        sdk = SimpleNamespace(is_mocked=lambda: False)
         monkeypatch.setattr(primaries.interceptor, "update_end", lambda: end)
-        for module in (after_steps, leader_zone):
-            monkeypatch.setattr(module, "sdk", sdk)
+        as_in_a_real_run(monkeypatch, after_steps, leader_zone)
         monkeypatch.setattr(after_steps, "Site", lambda *_: world.site)
         monkeypatch.setattr(leaders.scopes, "ScopeReader", lambda *_: nullcontext(reader))
         reader = SimpleNamespace(read=lambda _: world.read())

@@ -1,7 +1,5 @@
 """The resources of a cluster with zones, also with zones that a preview does not know."""
 
-from types import SimpleNamespace
-
 import pulumi
 import pytest
 from pulumi.runtime.rpc import UNKNOWN
@@ -14,6 +12,7 @@ from etcd_component.state.decoding.stack import from_export
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.saved_plan import SavedPlan
 from tests.unit.helpers.model.zoned import zoned
+from tests.unit.helpers.program.real_run import as_in_a_real_run
 from tests.unit.helpers.program.recording import record, recorded
 from tests.unit.helpers.program.saved_plans import assert_plan_allows
 from tests.unit.helpers.state.exported import export, state_after
@@ -102,7 +101,7 @@ def test_which_updates_end_with_a_leader_transfer(monkeypatch, option, has_run, 
     if has_run:
         state["etcd-1-rollout"]["stdout"] = "again\n" + state["etcd-1-rollout"]["stdout"]
     monkeypatch.setenv(f"PULUMI_OPTION_{option}", "true")
-    monkeypatch.setattr(leader_zone, "sdk", SimpleNamespace(is_mocked=lambda: False))
+    as_in_a_real_run(monkeypatch, leader_zone)
     monkeypatch.setattr(leader_zone, "_transfer_leader", lambda *arguments: calls.append(arguments))
     record(model, before=before, state=state)
     assert bool(calls) is transfers

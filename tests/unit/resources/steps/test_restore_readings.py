@@ -11,7 +11,6 @@ import pytest
 from etcd_component.model import Client, Permission, Restore
 from etcd_component.observe.restore.restore_scopes import with_scopes
 from etcd_component.preview.changes.restore import describe_replacement
-from etcd_component.resources import sdk
 from etcd_component.resources.engine import ordering
 from etcd_component.resources.steps.restore_readings import pass_to_seed, transfer
 from etcd_component.ssh.errors import InspectionError
@@ -19,6 +18,7 @@ from etcd_component.state.last_update import LastUpdate
 from tests.unit.helpers.agent_calls import answer_calls
 from tests.unit.helpers.etcd import databases
 from tests.unit.helpers.plan.plans import plan_of
+from tests.unit.helpers.program.real_run import real_capabilities
 from tests.unit.helpers.program.recording import cluster, recorded
 from tests.unit.helpers.state.exported import record_of, state_after
 
@@ -59,12 +59,14 @@ def test_keys_are_passed_on_only_after_all_stops_and_with_a_known_owner(
     calls, monkeypatch, failed, owner, commands
 ):
     """A member that has not stopped still takes writes, so its keys would not be the last."""
-    monkeypatch.setattr("pulumi.runtime.is_dry_run", lambda: False)
-    monkeypatch.setattr(sdk, "is_mocked", lambda: False)
     monkeypatch.setattr(ordering, "find_unfinished", lambda _: pulumi.Output.from_input(failed))
 
     async def update():
-        context = SimpleNamespace(cluster=cluster(2), owner=pulumi.Output.from_input(owner))
+        context = SimpleNamespace(
+            cluster=cluster(2),
+            capabilities=real_capabilities(),
+            owner=pulumi.Output.from_input(owner),
+        )
         await pass_to_seed(context, context.cluster.instances[0], 1, []).future()
 
     with asyncio.Runner(loop_factory=asyncio.new_event_loop) as runner:
