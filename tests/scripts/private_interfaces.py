@@ -35,7 +35,7 @@ async def register(self, name, arguments):
     first = local.Command("first", create="until [ -e failed ]; do sleep 0.1; done; sleep 1")
     self.register_outputs({})
     steps = [local.Command("last", pulumi.ResourceOptions(depends_on=[first]), create="touch done")]
-    return type("Resources", (), {"settled": steps})
+    return type("Resources", (), {"safe_to_delete": steps})
 
 cluster.EtcdCluster._register_when_resolved = register
 cluster.EtcdCluster._output = lambda self, _: self.finished.output
@@ -63,7 +63,7 @@ async def register(self, name, arguments):
     first = local.Command("first", create=wait)
     steps = [local.Command("last", pulumi.ResourceOptions(depends_on=[first]), create="touch done")]
     self._run.under_way.append(self.finished)
-    return type("Resources", (), {"settled": steps})
+    return type("Resources", (), {"safe_to_delete": steps})
 
 cluster.EtcdCluster._register_when_resolved = register
 cluster.EtcdCluster._output = lambda self, _: self.finished.output

@@ -174,7 +174,7 @@ class EtcdCluster(pulumi.ComponentResource):
             self._refuse_client_clashes(model)
         model = apply_protect(model, protect=bool(self._protect))
         self._resources = self._register_children(model, result, sources={})
-        self._register_finished(name, self._resources.settled)
+        self._register_finished(name, self._resources.safe_to_delete)
         self._complete(self._resources, own_review)
 
     def _init_from_arguments(
@@ -189,7 +189,7 @@ class EtcdCluster(pulumi.ComponentResource):
             f"cluster {name}", self._register_when_resolved(name, arguments)
         )
         registered = pulumi.Output.from_input(cast("Any", self._resources))
-        self._register_finished(name, registered.apply(lambda children: children.settled))
+        self._register_finished(name, registered.apply(lambda children: children.safe_to_delete))
 
     async def _register_when_resolved(
         self, name: str, arguments: ClusterInputs

@@ -59,16 +59,16 @@ def guard_removal(
     context: ClusterContext,
     servers: Servers,
     credentials: Sequence[pulumi.Output[str]],
-    settled: Any,
+    after: Any,
 ) -> Any:
-    """Arrange the check of a voter's removal after `settled`, and return a `depends_on` value.
+    """Arrange the check of a voter's removal once `after` resolves. Return a `depends_on`.
 
-    If the update removes no voter, return `settled` unchanged. `credentials` are the same as for
+    If the update removes no voter, return `after` unchanged. `credentials` are the same as for
     `primaries.report`.
     """
     guarded = context.patroni.guarded_removal if context.patroni else None
     if guarded is None:
-        return settled
+        return after
     current = run.current()
     current.state(HeldSummaries).hold()
     # The plugin for other languages is not told when the deletions begin, so there the check runs
@@ -81,7 +81,7 @@ def guard_removal(
         interceptor.update_end().before(Before.REACHED_VOTER, check_all)
 
     async def prepare() -> Sequence[pulumi.Resource]:
-        await pulumi.Output.from_input(settled).future()
+        await pulumi.Output.from_input(after).future()
         known = await pulumi.Output.all(*credentials).future()
         deliveries = await _resolve_servers(context.plan, servers)
         read = partial(_read_scopes, context, known)
@@ -97,7 +97,7 @@ def guard_removal(
     # Make the result wait for `prepare`, which resolves to an empty list. The dependencies then
     # match those of the preview, so a saved plan stays valid.
     prepared = pulumi.ResourceOptions(depends_on=pulumi.Output.from_input(prepare()))
-    return pulumi.ResourceOptions(depends_on=settled).merge(prepared).depends_on
+    return pulumi.ResourceOptions(depends_on=after).merge(prepared).depends_on
 
 
 async def _resolve_servers(plan: ClusterPlan, servers: Servers) -> Mapping[str, Delivery]:

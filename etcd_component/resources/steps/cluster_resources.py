@@ -12,20 +12,17 @@ from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.plan.types import ClusterPlan
 from etcd_component.render.desired_state import cluster_document
 from etcd_component.resources.engine.capabilities import Capabilities
-from etcd_component.resources.guards.last_reached_voter import guard_removal
 from etcd_component.resources.review.result import PatroniBaseline
-from etcd_component.resources.steps import access, fenced_machines, restore
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance import Sources
 from etcd_component.resources.steps.phases.client_files import (
-    admin_credentials,
     client_bundles,
     deliver_to_clients,
 )
 from etcd_component.resources.steps.phases.completion import (
-    finish_operations,
-    place_leader,
-    wait_before_deletions,
+    finish_restore_and_adoption,
+    guard_member_removals,
+    transfer_leadership,
 )
 from etcd_component.resources.steps.phases.credentials import (
     IssuedCertificates,
@@ -36,7 +33,15 @@ from etcd_component.resources.steps.phases.credentials import (
 from etcd_component.resources.steps.phases.members import change_members
 from etcd_component.resources.steps.phases.node_services import install_services
 from etcd_component.resources.steps.phases.nodes import prepare_nodes
-from etcd_component.resources.steps.phases.users import GrantedAccess, grant_access
+from etcd_component.resources.steps.phases.recovery import (
+    record_fenced_machines,
+    restore_if_requested,
+)
+from etcd_component.resources.steps.phases.users import (
+    RolesAndUsers,
+    create_roles_and_users,
+    create_user_passwords,
+)
 from etcd_component.resources.steps.servers import Servers
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 
@@ -46,7 +51,7 @@ class ClusterResources:
 
     steps: Sequence[pulumi.Resource]
     """The resources that succeed in a complete update."""
-    settled: pulumi.Input[Sequence[pulumi.Resource]]
+    safe_to_delete: pulumi.Input[Sequence[pulumi.Resource]]
     """A `depends_on` that resolves once the leader is in its zone, and members may safely leave."""
 
     def __init__(
@@ -65,41 +70,48 @@ class ClusterResources:
         `sources` has the resources that each instance's arguments come from, by instance name. It
         is empty for a cluster from an inventory.
         """
-        # Prepare credentials and files. Only a member that is down may be restarted here.
+        # 1. Prepare credentials and files. Only a member that is down may be restarted here.
         context = create_credentials(parent, plan, capabilities, patroni, is_retained=is_retained)
-        fenced_machines.record(context, context.child_options)
+        record_fenced_machines(context)
         nodes = prepare_nodes(context, sources)
-        passwords = access.user_passwords(context, context.child_options)
+        passwords = create_user_passwords(context)
 
-        # Change the cluster. `change_members` includes the rolling restart.
-        prepared = [*nodes.removals, *nodes.certified]
-        restored = restore.register(context, nodes.instances, passwords, after=prepared)
-        certificates = issue_client_certificates(context, after=nodes.certified)
-        certified = [*nodes.certified, *certificates.steps]
-        members = change_members(context, nodes, restored, certified)
-        granted = grant_access(context, nodes, restored, members, passwords)
-        services = install_services(context, nodes, members.rollouts, granted.declared)
-        rotation = record_ca_rotation(context, certified, members.rollouts)
+        # 2. Change the cluster. `change_members` joins members and does the rolling restart.
+        restore_steps = restore_if_requested(context, nodes, passwords)
+        certificates = issue_client_certificates(context, nodes)
+        members = change_members(context, nodes, restore_steps, certificates)
+        users = create_roles_and_users(context, nodes, restore_steps, members, passwords)
+        service_steps = install_services(context, nodes, members, users)
+        ca_records = record_ca_rotation(context, certificates, members.rollouts)
 
-        # Finish, once all changes have succeeded. A new phase adds its steps to `changes`.
-        changes = [*nodes.removals, *restored, *members.steps, *granted.steps, *services, *rotation]
-        finished = finish_operations(context, nodes, after=changes)
-        steps = [*changes, *finished, certificates.admin.resource, certificates.monitoring.resource]
-        placed = place_leader(context, restored, after=steps)
-        waited = wait_before_deletions(context, placed, after=steps)
-        credentials = admin_credentials(context, certificates)
-        self.settled = guard_removal(context, servers, credentials, waited)
+        # 3. Finish, once all changes have succeeded. A new phase adds its steps to `changes`.
+        changes = [
+            *nodes.removals,
+            *restore_steps,
+            *members.steps,
+            *users.steps,
+            *service_steps,
+            *ca_records,
+        ]
+        final_steps = finish_restore_and_adoption(context, nodes, after=changes)
+        steps = [*changes, *final_steps, *certificates.built_in_steps]
+        leader_transfer = transfer_leadership(context, restore_steps, after=steps)
+
+        # 4. Protect the clients. Pulumi removes members afterwards, when it deletes resources.
+        self.safe_to_delete = guard_member_removals(
+            context, servers, certificates, leader_transfer, after=steps
+        )
         self.deliveries, self.disconnects = deliver_to_clients(
-            context, servers, certificates, granted, placed, steps
+            context, servers, certificates, users, leader_transfer, after=steps
         )
 
         self.plan, self.model, self.servers, self.steps = plan, plan.cluster, servers, steps
-        self._set_outputs(context, certificates, granted)
+        self._set_outputs(context, certificates, users)
 
     def _set_outputs(
-        self, context: ClusterContext, certificates: IssuedCertificates, granted: GrantedAccess
+        self, context: ClusterContext, certificates: IssuedCertificates, users: RolesAndUsers
     ) -> None:
-        self._context, self._certificates, self._granted = context, certificates, granted
+        self._context, self._certificates, self._users = context, certificates, users
         self.members = self.model.member_addresses
         self.endpoints = list(self.model.endpoints)
         self.client_urls = ",".join(self.model.client_urls)
@@ -110,12 +122,12 @@ class ClusterResources:
         self.root_password = context.root.password
         self.passwords = {
             user: self.deliveries.accepted_password(user, password)
-            for user, password in granted.declared.passwords.items()
+            for user, password in users.declared.passwords.items()
         }
         # `status` compares the cluster with this document. The Output resolves only after the roles
         # and users exist, so that a change which the update has not reached yet is not reported as
         # drift.
-        self.desired = granted.users_exist.apply(lambda _: cluster_document(self.model))
+        self.desired = users.users_exist.apply(lambda _: cluster_document(self.model))
 
     def add_final_snapshot(self) -> None:
         """Register a resource whose name says whether `pulumi destroy` keeps a snapshot.
@@ -136,7 +148,7 @@ class ClusterResources:
     @cached_property
     def client_bundles(self) -> pulumi.Output[dict[str, Any]]:
         """Each client's credentials and configuration by name, known once it can log in."""
-        bundles = client_bundles(self.model, self._certificates, self._granted, self.passwords)
+        bundles = client_bundles(self.model, self._certificates, self._users, self.passwords)
         return bundles.apply(lambda known: {name: each.output for name, each in known.items()})
 
     @cached_property

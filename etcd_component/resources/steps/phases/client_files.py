@@ -13,7 +13,7 @@ from etcd_component.resources.messages import primaries
 from etcd_component.resources.steps import disconnects
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.phases.credentials import IssuedCertificates
-from etcd_component.resources.steps.phases.users import GrantedAccess
+from etcd_component.resources.steps.phases.users import RolesAndUsers
 from etcd_component.resources.steps.servers import Servers
 
 
@@ -21,21 +21,21 @@ def deliver_to_clients(
     context: ClusterContext,
     servers: Servers,
     certificates: IssuedCertificates,
-    granted: GrantedAccess,
-    leader_placed: pulumi.Input[Any],
+    users: RolesAndUsers,
+    leader_transfer: pulumi.Input[Any],
     after: Sequence[pulumi.Resource],
 ) -> tuple[Deliveries, pulumi.Output[Any]]:
     """Deliver the clients' files, disconnect removed access, and report on PostgreSQL's primaries.
 
     Return the delivery, and the record of the disconnects for the state.
     """
-    passwords = granted.declared.passwords
-    bundles = partial(client_bundles, context.cluster, certificates, granted, passwords)
+    passwords = users.declared.passwords
+    bundles = partial(client_bundles, context.cluster, certificates, users, passwords)
     credentials = admin_credentials(context, certificates)
     deliveries = Deliveries(
         context, after, servers.await_deliveries, bundles, passwords, credentials
     )
-    delivered = pulumi.Output.all(deliveries.done, leader_placed)
+    delivered = pulumi.Output.all(deliveries.done, leader_transfer)
     disconnected = disconnects.schedule(context, after, delivered, lambda: deliveries.has_released)
     finished = pulumi.Output.all(delivered, disconnected)
     primaries.report(context.plan, context.patroni, after, finished, *credentials)
@@ -53,12 +53,12 @@ def admin_credentials(
 def client_bundles(
     cluster: Cluster,
     certificates: IssuedCertificates,
-    granted: GrantedAccess,
+    users: RolesAndUsers,
     passwords: Mapping[str, pulumi.Output[str]],
 ) -> pulumi.Output[dict[str, ClientBundle]]:
     """Return each client's files by name, as a secret that resolves once the client can log in."""
     declared = cluster.settings.clients
-    no_password = granted.users_exist.apply(lambda _: "")
+    no_password = users.users_exist.apply(lambda _: "")
     credentials = [
         pulumi.Output.all(
             passwords.get(client.name, no_password),

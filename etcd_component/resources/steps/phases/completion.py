@@ -7,12 +7,16 @@ import pulumi
 
 from etcd_component.plan.patroni.types import DepartureKind
 from etcd_component.resources.guards.known_members import wait_before
+from etcd_component.resources.guards.last_reached_voter import guard_removal
 from etcd_component.resources.steps import adoption, leader_zone, restore
 from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.phases.client_files import admin_credentials
+from etcd_component.resources.steps.phases.credentials import IssuedCertificates
 from etcd_component.resources.steps.phases.nodes import PreparedNodes
+from etcd_component.resources.steps.servers import Servers
 
 
-def finish_operations(
+def finish_restore_and_adoption(
     context: ClusterContext, nodes: PreparedNodes, after: Sequence[pulumi.Resource]
 ) -> list[pulumi.Resource]:
     """Delete the data from before a restore if requested, and record a restore or an adoption.
@@ -26,29 +30,36 @@ def finish_operations(
     return [*cleaned, *recorded, *adopted]
 
 
-def place_leader(
-    context: ClusterContext, restored: Sequence[pulumi.Resource], after: Sequence[pulumi.Resource]
+def transfer_leadership(
+    context: ClusterContext,
+    restore_steps: Sequence[pulumi.Resource],
+    after: Sequence[pulumi.Resource],
 ) -> pulumi.Input[Sequence[pulumi.Resource]]:
     """Transfer the leadership to `etcd_leader_zone`, if set, after the steps in `after`.
 
-    Return an Input that then resolves to those steps, without the steps in `restored`.
+    Return an Input that then resolves to those steps, without the steps in `restore_steps`.
     """
-    return leader_zone.with_leader_placed(context, [step for step in after if step not in restored])
+    return leader_zone.with_leader_placed(
+        context, [step for step in after if step not in restore_steps]
+    )
 
 
-def wait_before_deletions(
+def guard_member_removals(
     context: ClusterContext,
-    leader_placed: pulumi.Input[Sequence[pulumi.Resource]],
+    servers: Servers,
+    certificates: IssuedCertificates,
+    leader_transfer: pulumi.Input[Sequence[pulumi.Resource]],
     after: Sequence[pulumi.Resource],
 ) -> Any:
-    """Return `leader_placed` as a `depends_on` that also waits until members may safely leave.
+    """Return `leader_transfer` as a `depends_on` that also waits until members may safely leave.
 
     A member leaves when Pulumi deletes its resources, which happens after the last registration.
-    By then, Patroni must know a member that remains.
+    By then, Patroni must know a member that remains, and be able to reach it.
     """
-    opts = pulumi.ResourceOptions(depends_on=leader_placed)
+    opts = pulumi.ResourceOptions(depends_on=leader_transfer)
     opts = opts.merge(wait_before(context.plan, context.patroni, DepartureKind.LOSS, after))
     # After an unfinished destroy, `change_members` has already waited and removed the members.
     if not context.plan.unfinished_destroy:
         opts = opts.merge(wait_before(context.plan, context.patroni, DepartureKind.REMOVAL, after))
-    return opts.depends_on
+    credentials = admin_credentials(context, certificates)
+    return guard_removal(context, servers, credentials, opts.depends_on)

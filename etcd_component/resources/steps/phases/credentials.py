@@ -15,6 +15,7 @@ from etcd_component.resources.review.result import PatroniBaseline
 from etcd_component.resources.steps.client_certificates import ClientCertificates
 from etcd_component.resources.steps.commands import persist_value
 from etcd_component.resources.steps.context import ClusterContext
+from etcd_component.resources.steps.phases.nodes import PreparedNodes
 from etcd_component.resources.steps.pki import Identity, Pki
 from etcd_component.resources.steps.root_password import root_credentials
 
@@ -29,11 +30,19 @@ class IssuedCertificates:
     monitoring: Identity
     clients: dict[str, Identity]
     """The identities of the declared clients, by name."""
+    member_steps: Sequence[pulumi.Resource]
+    """The steps that install the members' certificates, which all others wait for."""
+
+    @property
+    def built_in_steps(self) -> list[pulumi.Resource]:
+        """The resources that issue the certificates for the administrator and for monitoring."""
+        return [self.admin.resource, self.monitoring.resource]
 
     @property
     def steps(self) -> list[pulumi.Resource]:
-        """The resources that issue the certificates."""
-        return [each.resource for each in (self.admin, self.monitoring, *self.clients.values())]
+        """The resources that finish when the members and all clients have their certificates."""
+        declared = [each.resource for each in self.clients.values()]
+        return [*self.member_steps, *self.built_in_steps, *declared]
 
 
 def create_credentials(
@@ -86,15 +95,14 @@ def create_credentials(
     )
 
 
-def issue_client_certificates(
-    context: ClusterContext, after: Sequence[pulumi.Resource]
-) -> IssuedCertificates:
-    """Issue the clients' certificates once `after` has installed the members' certificates.
+def issue_client_certificates(context: ClusterContext, nodes: PreparedNodes) -> IssuedCertificates:
+    """Issue the clients' certificates once the members' certificates are installed.
 
     A node refuses certificates that would cut members off. Waiting for the nodes ensures that
     clients get no such certificates either.
     """
     pki, planned = context.pki, context.plan.pki.certificates
+    after = nodes.certificate_steps
     opts = ordering.after(after, context.child_options)
     installed = pulumi.Output.all(pki.bundle, *(resource.urn for resource in after))
     return IssuedCertificates(
@@ -102,25 +110,25 @@ def issue_client_certificates(
         admin=pki.issue(planned.admin, opts),
         monitoring=pki.issue(planned.monitoring, opts),
         clients={name: client.certify(pki, after) for name, client in context.clients.items()},
+        member_steps=after,
     )
 
 
 def record_ca_rotation(
     context: ClusterContext,
-    certified: Sequence[pulumi.Resource],
+    certificates: IssuedCertificates,
     rollouts: Sequence[pulumi.Resource],
 ) -> list[pulumi.Resource]:
     """Record the stage of a CA rotation that this update completes, for `plan.pki.ca_rotation`.
 
-    `certified` are the resources that finish when all certificates are in place. `rollouts` are the
-    resources that finish when every member runs with the trusted CAs.
+    `rollouts` are the resources that finish when every member runs with the trusted CAs.
     """
     name, rotation = context.cluster.name, context.plan.pki.rotation
     records: dict[str, Sequence[pulumi.Resource]] = {}
     if rotation.is_certified:
-        records[resource_names.record(name, "certified")] = [*certified, *rollouts]
+        records[resource_names.record(name, "certified")] = [*certificates.steps, *rollouts]
     if rotation.signer:
-        records[resource_names.ca_step(name, [rotation.signer], "signs")] = certified
+        records[resource_names.ca_step(name, [rotation.signer], "signs")] = certificates.steps
     if rotation.trusted:
         records[resource_names.ca_step(name, rotation.trusted, "trusted")] = rollouts
     return [

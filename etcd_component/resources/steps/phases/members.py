@@ -17,6 +17,7 @@ from etcd_component.resources.messages import reachability, update_summary
 from etcd_component.resources.steps import leader_zone
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance import Instance, member, move, unfinished_destroy
+from etcd_component.resources.steps.phases.credentials import IssuedCertificates
 from etcd_component.resources.steps.phases.nodes import PreparedNodes
 
 
@@ -35,8 +36,8 @@ class ChangedMembers:
 def change_members(
     context: ClusterContext,
     nodes: PreparedNodes,
-    restored: Sequence[StepCommand],
-    certified: Sequence[pulumi.Resource],
+    restore_steps: Sequence[StepCommand],
+    certificates: IssuedCertificates,
 ) -> ChangedMembers:
     """Move members, remove lost ones, join new ones, and do the rolling restart, in this order.
 
@@ -45,40 +46,40 @@ def change_members(
     With `plan.deferral`, the update only repairs the cluster, because its other steps would
     invalidate the auth token of a Patroni that cannot log in again. The steps of the voters that
     still serve clients then wait for a barrier, which fails the update once the repairs and
-    `certified` are done. Only the rejoin of such a voter comes first, if it may end an alarm.
+    the certificates are done. Only the rejoin of such a voter comes first, if it may end an alarm.
     """
     plan, instances = context.plan, nodes.instances
     serving = plan.deferral.serving if plan.deferral else ()
     rejoining = plan.deferral.rejoining if plan.deferral else ()
     immediate = {name: each for name, each in instances.items() if name not in serving}
     joining = {name: e for name, e in instances.items() if name in immediate or name in rejoining}
-    earlier = [*nodes.removals, *restored]
+    earlier = [*nodes.removals, *restore_steps]
 
     moves = move.register(context, immediate, earlier)
     lost = [
         member.remove(instances, each, "lost", [*earlier, *moves]) for each in plan.lost_removals
     ]
     steps = [*moves, *lost, *leader_zone.configure(plan, instances.values())]
-    joins, rollouts = _join_and_roll_out(context, nodes, joining, immediate, restored, steps)
+    joins, rollouts = _join_and_roll_out(context, nodes, joining, immediate, restore_steps, steps)
     steps += [*joins.values(), *rollouts.values()]
 
     if plan.deferral:
         deferred = {name: each for name, each in instances.items() if name in serving}
         installed = [step for each in deferred.values() for step in each.installed]
-        repairs = [*earlier, *steps, *installed, *certified]
+        repairs = [*earlier, *steps, *installed, *certificates.steps]
         steps.append(deferral.barrier(context, plan.deferral, repairs))
         steps += move.register(context, deferred, [*earlier, *steps])
         late = {name: each for name, each in deferred.items() if name not in joining}
         late_joins, late_rollouts = _join_and_roll_out(
-            context, nodes, late, deferred, restored, steps
+            context, nodes, late, deferred, restore_steps, steps
         )
         steps += [*late_joins.values(), *late_rollouts.values()]
         joins, rollouts = joins | late_joins, rollouts | late_rollouts
 
     reachability.report(plan, joins, list(rollouts.values()))
-    update_summary.report(plan, joins, rollouts, [*restored, *lost])
-    # After an unfinished destroy, remove the undeclared members here, before `grant_access`. Once
-    # that phase has run its first step, the state no longer shows the unfinished destroy.
+    update_summary.report(plan, joins, rollouts, [*restore_steps, *lost])
+    # After an unfinished destroy, remove the undeclared members here. Once the first step of
+    # `create_roles_and_users` has run, the state no longer shows the unfinished destroy.
     leaves = _leave_after_destroy(context, [*earlier, *steps])
     return ChangedMembers(joins, list(rollouts.values()), [*steps, *leaves])
 
@@ -88,17 +89,17 @@ def _join_and_roll_out(
     nodes: PreparedNodes,
     joining: Mapping[str, Instance],
     instances: Mapping[str, Instance],
-    restored: Sequence[pulumi.Resource],
+    restore_steps: Sequence[pulumi.Resource],
     after: Sequence[pulumi.Resource],
 ) -> tuple[dict[str, StepCommand], dict[str, StepCommand]]:
     """Return the joins of `joining` and the rollouts of `instances`, each by instance name."""
-    earlier = [*nodes.removals, *restored, *after]
+    earlier = [*nodes.removals, *restore_steps, *after]
     if context.plan.adopting:
         joins = _adopt(context, nodes, joining, earlier)
     else:
         joins = _join(context, joining, nodes.bootstrap, earlier)
     joined = [*nodes.removals, *after, *joins.values()]
-    return joins, _roll_out(context, instances, restored, joined)
+    return joins, _roll_out(context, instances, restore_steps, joined)
 
 
 def _join(
@@ -148,7 +149,7 @@ def _adopt(
 def _roll_out(
     context: ClusterContext,
     instances: Mapping[str, Instance],
-    restored: Sequence[pulumi.Resource],
+    restore_steps: Sequence[pulumi.Resource],
     joined: Sequence[pulumi.Resource],
 ) -> dict[str, StepCommand]:
     """Register the rolling restart: each rollout waits for `joined` and the previous rollouts.
@@ -165,7 +166,7 @@ def _roll_out(
     shared_wait = None if has_new_endpoints else before_restart(joined)
     for name in filter(instances.__contains__, names_of(plan.restart_order)):
         previous = [] if plan.bootstrap.is_first_attempt else list(rollouts.values())
-        order = ordering.after([*restored, *previous])
+        order = ordering.after([*restore_steps, *previous])
         # `trust` and `patroni_wait` protect Patroni's connection to a voter that serves clients. An
         # update that only repairs (`plan.deferral`) restarts no such voter, so it needs neither.
         if not plan.deferral:

@@ -1,27 +1,24 @@
 """The phase that installs the services which need a running cluster, such as backups."""
 
-from collections.abc import Sequence
-
 import pulumi
 
 from etcd_component.resources.engine import ordering
-from etcd_component.resources.steps import access
 from etcd_component.resources.steps.context import ClusterContext
 from etcd_component.resources.steps.instance import services
+from etcd_component.resources.steps.phases.members import ChangedMembers
 from etcd_component.resources.steps.phases.nodes import PreparedNodes
+from etcd_component.resources.steps.phases.users import RolesAndUsers
 from etcd_component.shared.machine.node_services import Moment
 
 
 def install_services(
-    context: ClusterContext,
-    nodes: PreparedNodes,
-    rollouts: Sequence[pulumi.Resource],
-    declared: access.DeclaredAccess,
+    context: ClusterContext, nodes: PreparedNodes, members: ChangedMembers, users: RolesAndUsers
 ) -> list[pulumi.Resource]:
     """Install each service after the users or after the rollouts, as its `Moment` requires."""
+    declared = users.declared
     prerequisites = {
         Moment.USERS: declared.done[-1:],
-        Moment.ROLLOUT: [*rollouts, declared.enabled],
+        Moment.ROLLOUT: [*members.rollouts, declared.enabled],
     }
     steps: list[pulumi.Resource] = []
     for model in context.cluster.present:

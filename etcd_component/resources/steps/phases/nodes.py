@@ -25,7 +25,7 @@ class PreparedNodes:
     """The record of the cluster token and the founding members."""
 
     @property
-    def certified(self) -> list[pulumi.Resource]:
+    def certificate_steps(self) -> list[pulumi.Resource]:
         """The steps that install the members' certificates."""
         return [instance.certified for instance in self.instances.values()]
 

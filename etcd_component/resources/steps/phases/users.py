@@ -1,4 +1,4 @@
-"""The phase that enables authentication, and creates the declared roles and users."""
+"""The phases that enable authentication, and create the declared roles and users."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ from etcd_component.resources.steps.phases.nodes import PreparedNodes
 
 
 @dataclass(frozen=True, slots=True)
-class GrantedAccess:
+class RolesAndUsers:
     """The resources of authentication, roles and users."""
 
     declared: access.DeclaredAccess
@@ -24,21 +24,26 @@ class GrantedAccess:
     """The steps of the phase that run a command, and the records that follow them."""
 
 
-def grant_access(
+def create_user_passwords(context: ClusterContext) -> dict[str, pulumi.Output[str]]:
+    """Return the users' passwords by name. They come first, because a restore sets them too."""
+    return access.user_passwords(context, context.child_options)
+
+
+def create_roles_and_users(
     context: ClusterContext,
     nodes: PreparedNodes,
-    restored: Sequence[pulumi.Resource],
+    restore_steps: Sequence[pulumi.Resource],
     members: ChangedMembers,
     passwords: dict[str, pulumi.Output[str]],
-) -> GrantedAccess:
+) -> RolesAndUsers:
     """Enable authentication and create roles and users, through the first voter's node."""
     first, child = context.cluster.voters[0].name, context.child_options
     steps = nodes.instances[first].steps
     opts = child.merge(pulumi.ResourceOptions(depends_on=[*nodes.removals, *members.steps]))
-    enabled = access.enable_authentication(steps, ordering.after(restored, opts))
+    enabled = access.enable_authentication(steps, ordering.after(restore_steps, opts))
     declared = access.DeclaredAccess(steps, members.joins[first], enabled, passwords, child)
     # The last Command depends on all others, so later steps need not record each of them.
     last = declared.done[-1:]
     users_exist = pulumi.Output.all(*(command.urn for command in last))
     recorded = adoption.record_authentication(context, enabled, child)
-    return GrantedAccess(declared, users_exist, [enabled, *last, *recorded])
+    return RolesAndUsers(declared, users_exist, [enabled, *last, *recorded])
