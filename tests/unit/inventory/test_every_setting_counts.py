@@ -9,7 +9,7 @@ import json
 import pulumi
 import pytest
 
-from etcd_component import BackupArgs, EtcdCluster, run_stack
+from etcd_component import BackupArgs, EtcdCluster
 from etcd_component.inventory.building import defrag
 from etcd_component.inventory.schema import backup_fields
 from etcd_component.inventory.schema.parameters import PARAMETERS
@@ -17,6 +17,7 @@ from etcd_component.inventory.stack_config import SETTINGS, with_configuration
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.testing import EtcdMocks
+from tests.unit.helpers.program.main_file import run_main_file
 from tests.unit.helpers.program.recording import record, recorded
 from tests.unit.helpers.state.adopted_states import FORMER, KEYLESS, adopted
 from tests.unit.helpers.state.exported import export, state_after
@@ -243,7 +244,7 @@ def cluster(**more):
 
 def test_a_program_without_the_engines_variables_finds_the_other_namespace(warnings_of):
     values = {"etcd:inventory": json.dumps(tree({})), "dcs:sshUser": "dba"}
-    (warning,) = warnings_of(run_stack, values)
+    (warning,) = warnings_of(run_main_file, values)
     assert "Set etcd:sshUser" in warning
 
 
@@ -300,7 +301,7 @@ def test_a_refusal_comes_with_the_warning_that_explains_it(monkeypatch):
     def update(previous, vars_, **settings):
         values = {"inventory": json.dumps(tree(vars_)), **settings}
         monkeypatch.setattr(pulumi.runtime, "get_config", lambda key: values.get(key[5:]))
-        return record(program=run_stack, before=previous)
+        return record(program=run_main_file, before=previous)
 
     said = []
     monkeypatch.setattr(pulumi, "warn", said.append)

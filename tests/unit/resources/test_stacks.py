@@ -1,4 +1,4 @@
-"""What the stacks `one`, `three` and `five` declare, tested through the public API under mocks.
+"""What `__main__.py` declares for the stacks `one`, `three` and `five`, under mocks.
 
 The dependencies and options of each resource are tested in `steps/test_cluster.py`.
 """
@@ -12,8 +12,8 @@ import pytest
 import yaml
 from cryptography import x509
 
-from etcd_component import run_stack
 from etcd_component.testing import EtcdMocks
+from tests.unit.helpers.program.main_file import run_main_file
 
 STACKS = Path(__file__).parents[3] / "stacks"
 ONE = {"etcd-1": "10.10.10.10"}
@@ -38,7 +38,7 @@ def deploy(name, **variables):
     pulumi.runtime.set_all_config({"etcd:inventory": json.dumps(inventory)})
     mocks = EtcdMocks()
     try:
-        return Stack(name, MEMBERS[name], mocks, mocks.run(run_stack))
+        return Stack(name, MEMBERS[name], mocks, mocks.run(run_main_file))
     finally:
         pulumi.runtime.set_all_config({})
 

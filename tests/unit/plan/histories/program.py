@@ -1,4 +1,4 @@
-"""Runs `run_stack` under mocks after an exported state, and exports what it has registered.
+"""Runs `__main__.py` under mocks after an exported state, and exports what it has registered.
 
 Every step succeeds. The mocks only give an unchanged resource the outputs that the state has.
 """
@@ -16,13 +16,14 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.plan.types import StackPlan
 from etcd_component.remote_agent import mock_run
-from etcd_component.resources.components.program import ReviewedStack, run_stack
+from etcd_component.resources.components.program import ReviewedStack
 from etcd_component.resources.messages import display
 from etcd_component.resources.review.reporter import Reporter
 from etcd_component.resources.testing import mock_outputs
 from etcd_component.state.last_update import parse
 from etcd_component.state.values import as_secret, replace_secrets, reveal
 from etcd_component.testing import EtcdMocks
+from tests.unit.helpers.program.main_file import run_main_file
 from tests.unit.helpers.program.recording import SECRET, Recording, record
 from tests.unit.helpers.state import destroying, half_done
 from tests.unit.helpers.state.exported import export
@@ -149,7 +150,7 @@ class Update:
         provider = _Provider(recording, self.old)
         with _configured(transport, inventory):
             record(
-                program=run_stack,
+                program=run_main_file,
                 before=parse(state),
                 recording=recording,
                 provider=provider,

@@ -23,9 +23,9 @@ from etcd_component import (
     NodeArgs,
     RestoreArgs,
     SshArgs,
-    run_stack,
 )
 from etcd_component.testing import EtcdMocks
+from tests.unit.helpers.program import main_file
 
 ROOT = Path(__file__).parents[4]
 MACHINES = {"vm": {"ip": "127.0.0.1"}}
@@ -151,7 +151,8 @@ def with_files_and_monitor():
 
 def run_audited():
     """In a process of its own, since an audit hook cannot be removed."""
-    code = (sys.prefix, sys.base_prefix, str(ROOT / "etcd_component"), __file__, "<")
+    programs = (__file__, main_file.__file__, main_file.MAIN_FILE)
+    code = (sys.prefix, sys.base_prefix, str(ROOT / "etcd_component"), *programs, "<")
     forbidden = (
         r"socket\.(connect|bind|get|send)|subprocess|tempfile|os\.(mkdir|rename|system|fork)"
     )
@@ -179,7 +180,7 @@ def run_audited():
         "etcd:sshUser": "ops",
     }
     pulumi.runtime.set_all_config(settings)
-    assert mocks.run(run_stack)["endpoints"] == {"etcd": ["127.0.0.1:2379"]}
+    assert mocks.run(main_file.run_main_file)["endpoints"] == {"etcd": ["127.0.0.1:2379"]}
     assert mocks.inputs("etcd-1-member")["connection"]["user"] == "ops"
 
 
