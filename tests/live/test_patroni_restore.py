@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import json
+import re
 
 import pytest
 
@@ -66,6 +67,18 @@ def assert_locked_by(pair, client, leader):
     assert value(client, KEY) == leader
 
 
+def resume_as_the_status_says(stack, pair, leader):
+    """The command to paste comes once etcd has served for a `ttl`."""
+    advised = []
+
+    def is_advised():
+        advised[:] = re.findall("export .*patronictl resume .*", stack.patient.status().text)
+        return advised
+
+    pair.eventually("the advice to resume", is_advised)
+    assert "Success" in shell(pair.lab, pair.lab.naming.number(leader), *advised)
+
+
 def test_a_former_primary_that_lags_is_not_promoted_and_the_pause_stays(
     pair, nodes, stack, connect
 ):
@@ -86,12 +99,12 @@ def test_a_former_primary_that_lags_is_not_promoted_and_the_pause_stays(
         client = connect(stack)
         assert_locked_by(pair, client, leader)
         nodes.heal(former)
-        pair.patronictl("resume", "--wait")
+        resume_as_the_status_says(stack, pair, leader)
 
     assert {*rows.values()} == {leader}
     outcome = " ".join(restored.split()).rpartition("PostgreSQL cluster ")[2]
     assert outcome.startswith(f"main has the primary {leader}, as before, but is paused")
-    assert "`patronictl resume --wait`" in outcome
+    assert "Run `etcd-cluster status`, which says whether and how to resume." in outcome
     assert "warning:" not in outcome
     assert "Patroni's keys in /pg/main/ and any other scope do NOT GO BACK IN TIME" in previewed
     first = client.json("get", "/pg/main/config")["kvs"][0]["mod_revision"] - 1

@@ -134,21 +134,6 @@ class Scope:
         return self.leader or next((each.name for each in self.servers if each.is_primary), "")
 
     @property
-    def last_timeline(self) -> int:
-        """The highest timeline that `history` or a member shows."""
-        return max([self.timeline, *(each.timeline for each in self.servers)])
-
-    def may_have_stale_leader(self) -> bool:
-        """Return whether, by the keys alone, a member may have succeeded the leader.
-
-        A leader cuts `history` back to its own timeline, so the keys cannot show whether another
-        former primary came before it.
-        """
-        timeline = self.leading.timeline if self.leading else 0
-        has_rival = any(each.was_primary and each.name != self.leader for each in self.servers)
-        return has_rival or 0 < timeline < self.last_timeline
-
-    @property
     def is_live(self) -> bool:
         """Whether any member has a key and is not known to have missed a lease renewal."""
         return not all(map(self.is_silent, self.servers))

@@ -5,7 +5,6 @@ Nothing here performs I/O.
 
 from collections.abc import Collection
 
-from etcd_component.advice.database_servers import EACH_GROUP, WITH_CONFIGURATION
 from etcd_component.advice.text import Text, join
 from etcd_component.shared.io.printable import printable
 from etcd_component.shared.patroni.scope import Scope, ScopesReading
@@ -16,10 +15,8 @@ _FOLLOW_FIX = Text(
     "Patroni may need a minute to find etcd again. Run {etcd-cluster:status}, and follow its fix."
 )
 """The step after any trouble. The status asks the servers, and so knows more than the keys show."""
-_RESUME = (
-    f"Once `patronictl list` shows every member, run `patronictl resume --wait` {EACH_GROUP} that"
-    f" is paused; {WITH_CONFIGURATION}."
-)
+_RESUME = Text("Run {etcd-cluster:status}, which says whether and how to resume.")
+"""A resume can discard commits, so only the gate of the status advises it."""
 _CHECK_REST = Text("Run {etcd-cluster:status} to check the rest.")
 
 
@@ -91,8 +88,6 @@ def _describe_scope(
     claims = (e.name for e in new.servers if e.is_primary and e.is_running and not new.is_silent(e))
     if rivals := [name for name in claims if name != new.leader]:
         return f"has the {role} {new.leader}, but {join_words(rivals)} may be a primary too", True
-    if new.has_pause and new.may_have_stale_leader():
-        return f"has the {role} {new.leader}, which may be stale. Do not resume it yet", True
     if old is None or not old.leading:
         return f"has the {role} {new.leader}", False
     if change := describe_change(old, new):

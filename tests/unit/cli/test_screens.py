@@ -41,7 +41,7 @@ def test_one_stopped_member_is_one_warning_of_the_preview_and_one_of_the_update(
 
 @pytest.mark.parametrize(
     ("name", "step"),
-    [("restore", "`patronictl resume --wait`"), ("connect-patroni", "start Patroni")],
+    [("restore", "whether and how to resume"), ("connect-patroni", "start Patroni")],
 )
 def test_an_update_ends_with_the_next_step(name, step):
     assert step in " ".join(SCREENS[name].splitlines()[-2:])

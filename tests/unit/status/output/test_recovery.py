@@ -10,6 +10,7 @@ from etcd_component.status.output.recovery import describe_primaries
 UNREAD = ScopesReading(error="timed out")
 STATUS = "Run `etcd-cluster status`, and follow its fix."
 CHECK = "Run `etcd-cluster status` to check the rest."
+RESUME = "Run `etcd-cluster status`, which says whether and how to resume."
 
 
 def scope(leader="a", name="main", others=(), **fields):
@@ -80,7 +81,7 @@ def test_a_paused_primary_leaves_the_resume_to_do():
     first, second, step = text.splitlines()
     assert first.endswith("main has the primary a, but is paused, and so does not fail over.")
     assert "pause" not in second
-    assert "`patronictl resume --wait`" in step
+    assert step.strip() == RESUME
     assert is_warning
 
 
@@ -124,8 +125,18 @@ def test_many_scopes_take_few_lines_and_the_troubled_ones_come_first(stopped, co
     assert lines[8:-1] == counts
 
 
-def test_a_leader_on_an_outdated_timeline_is_not_resumed():
-    new = scope(is_paused=True, others=[Server("b", timeline=2, is_paused=True)])
-    text, is_warning = said(UNREAD, reading(new))
-    assert text.endswith(STATUS)
+@pytest.mark.parametrize(
+    "other",
+    [
+        Server("b", timeline=2),
+        Server("b", timeline=1, position=900, is_streaming=False),
+        Server("b", is_primary=True, is_running=False),
+    ],
+    ids=["later timeline", "ahead", "former primary"],
+)
+def test_no_resume_is_advised_without_the_proof_of_the_status(other):
+    paused = replace(scope(position=100, others=[other]), is_paused=True)
+    text, is_warning = said(UNREAD, reading(paused))
+    assert "patronictl" not in text
+    assert "`etcd-cluster status`" in text
     assert is_warning
