@@ -54,6 +54,7 @@ def boot(pair: Pair, _: Path) -> None:
     pair.lab.up_with_postgres(*pair.numbers)
     if not _both(pair, f"test -s {LAYOUT.file}"):
         pair.configure((LAYOUT, LAYOUT), failsafe_mode=True)
+        pair.run_on_both(f"sed -i '1i namespace: /pg\\nscope: main' {LAYOUT.file}")
 
 
 def start(pair: Pair, file: Path) -> None:
