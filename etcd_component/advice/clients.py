@@ -10,6 +10,7 @@ from typing import NamedTuple
 from etcd_component.advice.database_servers import (
     AFTER_LEADER,
     EACH_GROUP,
+    RESUME_BY_STATUS,
     TRY_LOGIN,
     advise_activation,
 )
@@ -216,8 +217,8 @@ RESTORE = Need(
     before=(
         ClientStep(
             PATRONI,
-            f"{_PAUSE} if etcd still takes writes, or a long outage demotes the primary. The update"
-            " ends by saying when to resume",
+            f"{_PAUSE} if etcd still takes writes, or a long outage demotes the primary."
+            " Afterwards, " + RESUME_BY_STATUS,
             pauses=True,
         ),
     ),

@@ -27,6 +27,8 @@ IF_SILENT = (
     "if Patroni runs and stays silent, take the steps in"
     " `etcd-cluster help under-patroni/silent-members`"
 )
+RESUME_BY_STATUS = Text("{etcd-cluster:status} says when to resume")
+"""The advice on a pause in which a leader may have become stale. Only the status can tell."""
 WITH_CONFIGURATION = "give patronictl `-c` with the configuration in `systemctl cat patroni`"
 """The replacement for `PREPARE` in a message with a single command."""
 EACH_GROUP = "in each scope and Citus group"

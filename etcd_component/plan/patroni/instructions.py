@@ -65,11 +65,13 @@ class Instructions:
             lines.append("Or " + pause)
         return [*lines, self._advise_on_patronictl(scopes)]
 
-    def how_to_pause(self, scopes: Sequence[Scope], *alternatives: str) -> list[str]:
+    def how_to_pause(
+        self, scopes: Sequence[Scope], *alternatives: str, resume: str = RESUME
+    ) -> list[str]:
         """Return the steps that take these scopes through an update in a pause."""
         if self._seen.write_obstacle:
             return [f"{self._no_pause}, so first end that without this edit"]
-        pause = f"first run `patronictl pause --wait`, and then this update. {RESUME}"
+        pause = "first run `patronictl pause --wait`, and then this update. " + resume
         return [pause, *note_late_pause(scopes), *alternatives, self._advise_on_patronictl(scopes)]
 
     def steps_in_pause(self, risk: Certain, scopes: Sequence[Scope]) -> list[str]:

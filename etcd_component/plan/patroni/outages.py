@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from etcd_component.advice.codes import Coded
+from etcd_component.advice.database_servers import RESUME_BY_STATUS
 from etcd_component.advice.message import Message, Rank
 from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
@@ -28,7 +29,8 @@ def object_to(stack: StackPlan, plan: ClusterPlan, outage: dangers.Outage) -> Ob
             " is paused",
             scopes=name_scopes(scopes),
         )
-        return Objection(text, scopes, advice.how_to_pause(scopes))
+        steps = advice.how_to_pause(scopes, resume="Afterwards, " + RESUME_BY_STATUS)
+        return Objection(text, scopes, steps)
     others = [] if stack.observed.patroni[plan.cluster.name].write_obstacle else [_FAILSAFE]
     return Objection(_describe(outage), scopes, advice.how_to_pause(scopes, *others))
 
@@ -55,7 +57,7 @@ def remind_of_pause(stack: StackPlan, plan: ClusterPlan) -> Iterator[Message]:
     """Say when to end a pause that carries a primary through stops without a quorum."""
     seen = stack.observed.patroni.get(plan.cluster.name)
     if seen is None or plan.restore:
-        return  # The steps for clients after a restore include the end of the pause.
+        return  # The closing lines of a restore remind of the pause.
     paused = [*filter(judge.is_paused, judge.running(seen.reading))]
     if paused and dangers.stops_without_quorum(update_work.describe(stack, plan)):
         text = Coded(

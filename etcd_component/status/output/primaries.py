@@ -6,7 +6,7 @@ from collections.abc import Collection, Sequence
 
 from etcd_component.advice.clients import PATRONI
 from etcd_component.advice.codes import Coded
-from etcd_component.advice.database_servers import IF_CUT_OFF, WITH_CONFIGURATION
+from etcd_component.advice.database_servers import IF_CUT_OFF, RESUME_BY_STATUS
 from etcd_component.advice.text import Text, join
 from etcd_component.plan.patroni import judge
 from etcd_component.plan.types import ClusterPlan, MemberAction
@@ -213,11 +213,8 @@ def _describe_trouble(old: Scope, new: Scope, stopped: Collection[str] | None) -
     # before the pause still demotes its PostgreSQL.
     leader = new.leading or old.leading
     if new.has_pause and leader and leader.is_paused and (has_stopped or not new.leading):
-        return (
-            f"is paused, and {leader.name} no longer renews the leader's key. Run `patronictl"
-            " resume` only when `patronictl list` shows every member and the leader, and their"
-            f" logs show no errors of etcd; {WITH_CONFIGURATION}"
-        )
+        cause = f"is paused, and {leader.name} no longer renews the leader's key; "
+        return cause + RESUME_BY_STATUS
     if not new.leading:
         return f"has lost its leader {old.leader}" if old.leading else "still has no leader"
     if not has_primary(new):

@@ -20,6 +20,7 @@ from tests.unit.helpers.plan.demotions import (
     client,
     planned,
     problems,
+    refusals,
     said,
     scope,
     used,
@@ -138,6 +139,15 @@ def test_a_restore_advises_a_pause_only_where_it_helps(seen, pauses):
     stack = planned(used(), used(restore=Restore(1, "latest")))
     assert ("patronictl pause" in noticed(stack, seen)) == pauses
     assert ("when to resume" in noticed(stack, seen)) == pauses
+
+
+def test_the_pause_for_a_restore_ends_when_the_status_says_so():
+    stack = planned(used(), used(restore=Restore(1, "latest")))
+    seen = PatroniView(ScopesReading((scope(),)))
+    (refusal,) = refusals(having_seen(stack, patroni={"etcd": seen}))
+    for text in (str(refusal), noticed(stack, seen)):
+        assert "`etcd-cluster status` says when to resume" in text
+        assert "patronictl resume" not in text
 
 
 def test_a_stopped_rotation_names_the_client_of_the_scope():

@@ -46,7 +46,7 @@ def scope(leader="a", name="main", **fields):
         (scope(), scope(""), "has lost its leader a", True),
         (scope(), scope(name="other"), "main has lost its leader a", True),
         (scope(), scope(is_running=False), "no running primary", True),
-        (scope(is_paused=True), scope("", is_paused=True), "`patronictl resume` only when", True),
+        (scope(is_paused=True), scope("", is_paused=True), "status` says when to resume", True),
     ],
 )
 def test_each_outcome_has_its_sentence(old, new, words, warns):
@@ -60,7 +60,7 @@ def test_each_outcome_has_its_sentence(old, new, words, warns):
     [
         (scope(), scope(lease_age=13), "has a primary, according to Patroni's keys.", False),
         (scope(), scope(lease_age=14), "a has not renewed the leader's key in time.", True),
-        (scope(), scope(lease_age=14, is_paused=True), "`patronictl resume` only when", True),
+        (scope(), scope(lease_age=14, is_paused=True), "status` says when to resume", True),
         (scope(""), scope(""), "still has no leader", True),
         (scope(), scope(""), "has lost its leader a", True),
         (scope(), scope(is_running=False), "no running primary", True),
