@@ -39,7 +39,7 @@ def compare_primaries(
         if before.is_stale and not new.leading:
             troubles.append(f"PostgreSQL cluster {old.name} has no leader.")
         elif trouble := _describe_trouble(old, new, stopped):
-            troubles.append(f"PostgreSQL cluster {old.name} {trouble}.")
+            troubles.append(f"PostgreSQL cluster {old.name} " + trouble + ".")
         elif before.is_stale:
             unknown = "which one it had before is unknown"
             news.append(f"PostgreSQL cluster {old.name} has the primary {new.leader}; {unknown}.")
