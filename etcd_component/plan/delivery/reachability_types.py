@@ -34,6 +34,15 @@ class Reach:
         misses_others = any(name not in voters for name in (*self.failures, *self.unlisted))
         return {*self.reached} <= {*voters} and misses_others
 
+    def is_cut_off_by(self, step: Departure) -> bool:
+        """Return whether a step takes away the last voter that Patroni reaches.
+
+        The voters of a recovery go at the same time, and so cannot stand in. A Patroni that reaches
+        only those loses etcd whatever the step's other voters do.
+        """
+        needs_step = not {*self.reached}.isdisjoint(step.going)
+        return self.depends_on({*step.going, *step.exempt} if needs_step else step.going)
+
     def fallbacks(self, voters: Collection[str]) -> tuple[str, ...]:
         """Return the voters of which a Patroni behind a firewall must know one when `voters` go.
 
@@ -103,7 +112,7 @@ class Reachability:
     def endangered_by(self, step: Departure) -> list[Reach | Unchecked]:
         """Return the Patronis for which a step is refused, because they may lose etcd by it."""
         exposed: list[Reach | Unchecked] = [
-            *(each for each in self.reaches if each.depends_on(step.going)),
+            *(each for each in self.reaches if each.is_cut_off_by(step)),
             *(each for each in self.unchecked if not each.obstacle.is_lasting),
         ]
         return [

@@ -15,6 +15,7 @@ from etcd_component.plan.delivery.tokens import stopping_voters
 from etcd_component.plan.observations import PatroniView
 from etcd_component.plan.patroni import dangers, update_work
 from etcd_component.plan.patroni.departures import find_guarded_removal
+from etcd_component.plan.patroni.types import Departure, DepartureKind
 from etcd_component.plan.types import UnfinishedDestroy
 from etcd_component.resources.review.login_correction import correct_logins
 from etcd_component.shared.patroni.scope import ScopesReading
@@ -274,6 +275,22 @@ def test_beside_the_restore_of_a_writable_cluster_only_a_removal_counts(world):
 
     assert not objections(edit(**RESTART))
     assert objections(of_members(1, 2, 4)) == refusal_of("removal")
+
+
+@pytest.mark.parametrize(
+    ("closed", "is_refused"),
+    [({3}, True), ({1, 3}, True), ({2, 3}, False), ({1}, False), (set(), False)],
+)
+def test_a_voter_that_a_cure_moves_cannot_stand_in_for_one_that_moves_with_it(
+    world, closed, is_refused
+):
+    """A Patroni that reaches only the cure's voter loses it with the edit or without."""
+    world.closed[PRIMARY] = closed
+    stack = observe(edit(**RESTART))
+    both = Departure(DepartureKind.NEW_ENDPOINT, ("etcd-1", "etcd-2"), exempt=frozenset({"etcd-1"}))
+    facts = update_work.gather_facts(stack, *stack.clusters)
+    found = dangers.find(dangers.Work([both], voter_count=5), facts)
+    assert [each.step.going for each in found] == ([("etcd-2",)] if is_refused else [])
 
 
 def test_an_adoption_restarts_voters_too(world):
