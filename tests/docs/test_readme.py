@@ -164,6 +164,7 @@ def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
     assert figures == [
         median("create"),
         median("an update without a change"),
+        median("the same without clients"),
         median("one setting changed"),
         median("longest gap between writes", below="one setting changed"),
         median("minor upgrade, 3.6 to 3.7"),
