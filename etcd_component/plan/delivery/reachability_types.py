@@ -40,8 +40,10 @@ class Reach:
         The voters of a recovery go at the same time, and so cannot stand in. A Patroni that reaches
         only those loses etcd whatever the step's other voters do.
         """
+        if self.depends_on(step.going):
+            return True
         needs_step = not {*self.reached}.isdisjoint(step.going)
-        return self.depends_on({*step.going, *step.exempt} if needs_step else step.going)
+        return needs_step and self.depends_on({*step.going, *step.exempt})
 
     def fallbacks(self, voters: Collection[str]) -> tuple[str, ...]:
         """Return the voters of which a Patroni behind a firewall must know one when `voters` go.

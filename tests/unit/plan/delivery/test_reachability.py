@@ -293,6 +293,15 @@ def test_a_voter_that_a_cure_moves_cannot_stand_in_for_one_that_moves_with_it(
     assert [each.step.going for each in found] == ([("etcd-2",)] if is_refused else [])
 
 
+def test_the_last_reached_voter_stays_although_a_cure_moves_all_others(world):
+    stack = observe(edit(**RESTART))
+    cured = frozenset({"etcd-1", "etcd-2"})
+    step = Departure(DepartureKind.NEW_ENDPOINT, ("etcd-1", "etcd-2", "etcd-3"), exempt=cured)
+    facts = update_work.gather_facts(stack, *stack.clusters)
+    found = dangers.find(dangers.Work([step], voter_count=3), facts)
+    assert [each.step.going for each in found] == [("etcd-3",)]
+
+
 def test_an_adoption_restarts_voters_too(world):
     stack = adopting()
     stack = having_seen(
